@@ -47,16 +47,13 @@ impl Readings {
         Ok(())
     }
 
-    /// Returns whether an inspection's readings were deleted. Assumes that a deletion is the inspection's last log
-    /// entry.
+    /// Returns whether an inspection's readings were deleted.
     pub(super) async fn is_deleted(&self, inspection: InspectionNo) -> Result<bool, ReadError> {
         if !self.has_deletions() {
             return Ok(false);
         }
-        match self.inspection_entries(inspection).await?.last() {
-            Some(last) => Ok(matches!(self.mention_at(*last).await?, Some(Mention::Deleted { .. }))),
-            None => Ok(false),
-        }
+        let entries = self.inspection_entries(inspection).await?;
+        deleted_since_last_recording(entries, |entry| self.mention_at(entry)).await
     }
 
     /// Filters out the readings that were deleted.
@@ -117,5 +114,55 @@ impl Readings {
             return Ok(None);
         };
         mentioned(leaf).map_err(|error| ReadError::Storage(format!("entry {entry}: {error}")))
+    }
+}
+
+/// Searches an inspection's `entries` backwards, because corrections and late reports can follow a deletion.
+async fn deleted_since_last_recording<F>(entries: Vec<u64>, mention_at: impl Fn(u64) -> F) -> Result<bool, ReadError>
+where
+    F: Future<Output = Result<Option<Mention>, ReadError>>,
+{
+    for entry in entries.into_iter().rev() {
+        match mention_at(entry).await? {
+            Some(Mention::Deleted { .. }) => return Ok(true),
+            Some(Mention::Recorded(..)) => return Ok(false),
+            Some(Mention::Closed(..)) | None => {}
+        }
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::Timestamp;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_later_correction_does_not_hide_a_deletion() {
+        const RECORDED: u64 = 0;
+        const CLOSED: u64 = 1;
+        const DELETED: u64 = 2;
+        const CORRECTED: u64 = 3;
+        let mention_at = |entry: u64| {
+            std::future::ready(Ok(match entry {
+                RECORDED => Some(Mention::Recorded(InspectionNo(1), Vec::new())),
+                CLOSED => Some(Mention::Closed(InspectionNo(1), Timestamp::ZERO)),
+                DELETED => Some(Mention::Deleted {
+                    inspections: vec![InspectionNo(1)],
+                    archived: false,
+                }),
+                _ => None,
+            }))
+        };
+        for (entries, expected) in [
+            (vec![RECORDED, CLOSED, DELETED, CORRECTED], true),
+            (vec![RECORDED, CLOSED, DELETED], true),
+            (vec![RECORDED, CLOSED, CORRECTED], false),
+            (vec![], false),
+        ] {
+            let deleted = deleted_since_last_recording(entries.clone(), mention_at).await.unwrap();
+            assert_eq!(deleted, expected, "{entries:?}");
+        }
     }
 }
