@@ -43,6 +43,25 @@ pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LaneAction {
+    Open,
+    Close,
+    SetMode { observe_only: bool },
+}
+
+impl LaneAction {
+    fn parse(text: &str) -> Option<Self> {
+        match text {
+            "open" => Some(Self::Open),
+            "close" => Some(Self::Close),
+            "observe" => Some(Self::SetMode { observe_only: true }),
+            "enforce" => Some(Self::SetMode { observe_only: false }),
+            _ => None,
+        }
+    }
+}
+
 /// Opens or closes a lane, or sets its mode.
 pub(crate) async fn switch(
     api: ApiClient,
@@ -54,25 +73,26 @@ pub(crate) async fn switch(
     let context = frame.context(fields.get("request"), "");
     let reason = fields.get("reason").to_owned();
     let mut lanes = api.lanes();
-    let result = match action.as_str() {
-        "open" => {
+    let result = match LaneAction::parse(&action) {
+        Some(LaneAction::Open) => {
             let request = pb::OpenLaneRequest { context, lane, reason };
             lanes.open_lane(request).await.map(drop)
         }
-        "observe" | "enforce" => {
+        Some(LaneAction::SetMode { observe_only }) => {
             // Use a fresh request id: setting a mode is idempotent, and the same mode may be set again later.
             let request = pb::SetLaneModeRequest {
                 context: frame.context(&format!("mode-{:032x}", rand::random::<u128>()), fields.get("officer")),
                 lane,
-                observe_only: action == "observe",
+                observe_only,
                 reason,
             };
             RolloutServiceClient::new(api).set_lane_mode(request).await.map(drop)
         }
-        _ => {
+        Some(LaneAction::Close) => {
             let request = pb::CloseLaneRequest { context, lane, reason };
             lanes.close_lane(request).await.map(drop)
         }
+        None => Err(tonic::Status::not_found(format!("{action:?} is not a lane action"))),
     };
     match result {
         Ok(()) => Redirect::to("/lanes").into_response(),
@@ -367,5 +387,16 @@ fn diagram(devices: &[String], show_labels: bool, progress: Option<f64>) -> Mark
                 rect class="f2" x=(format!("{:.0}", front + 3.0)) y="14" width="11" height="8" {}
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_action_does_not_close_the_lane() {
+        assert_eq!(LaneAction::parse("close"), Some(LaneAction::Close));
+        assert_eq!(LaneAction::parse("opne"), None);
     }
 }

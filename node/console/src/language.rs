@@ -64,6 +64,7 @@ impl Language {
                 let (code, weight) = entry.split_once(";q=").unwrap_or((entry, "1"));
                 Some((Self::from_code(code.trim())?, weight.trim().parse::<f32>().ok()?))
             })
+            .filter(|(_, weight)| *weight > 0.0)
             .collect();
         accepted.sort_by(|(_, entry), (_, other)| other.total_cmp(entry));
         accepted.first().map_or(Self::English, |(language, _)| *language)
@@ -441,6 +442,7 @@ mod tests {
             Language::negotiate(&headers)
         };
         assert_eq!(negotiate("fr-FR, de-AT;q=0.8, en;q=0.7", ""), Language::German);
+        assert_eq!(negotiate("fr, de;q=0", ""), Language::English);
         assert_eq!(negotiate("en-GB,de;q=0.9", ""), Language::English);
         assert_eq!(negotiate("de", "portcullis-language=en"), Language::English);
         assert_eq!(negotiate("fr, ;q=x, *", "portcullis-language=xx"), Language::English);

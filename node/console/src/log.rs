@@ -51,12 +51,19 @@ async fn redirect_to_case(api: &ApiClient, id: &str) -> Response {
     }
 }
 
+/// Returns the exclusive end of the page centred on `chosen`, or of the latest page.
+fn page_end(chosen: Option<u64>, log_size: u64) -> u64 {
+    chosen.map_or(log_size, |chosen| {
+        chosen.saturating_add(PAGE_SIZE / 2 + 1).min(log_size)
+    })
+}
+
 async fn show(api: ApiClient, frame: Frame, chosen: Option<u64>) -> Response {
     let head = match api.log().get_head(pb::GetHeadRequest::default()).await {
         Ok(head) => head.into_inner(),
         Err(status) => return load_error_page(&status),
     };
-    let last = chosen.map_or(head.size, |chosen| (chosen + PAGE_SIZE / 2 + 1).min(head.size));
+    let last = page_end(chosen, head.size);
     let mut entries = Vec::new();
     for entry in (last.saturating_sub(PAGE_SIZE)..last).rev() {
         match api.log().get_entry(pb::GetEntryRequest { entry }).await {
@@ -207,5 +214,17 @@ fn table(entries: &[pb::GetEntryResponse], chosen: Option<u64>) -> Markup {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_ends_within_the_log() {
+        assert_eq!(page_end(None, 100), 100);
+        assert_eq!(page_end(Some(50), 100), 63);
+        assert_eq!(page_end(Some(u64::MAX), 100), 100);
     }
 }
