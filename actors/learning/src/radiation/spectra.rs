@@ -83,6 +83,16 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
     let column = |name: &str| table.column(name).unwrap_or_default();
     let (name_column, live_time_column) = (column("name"), column("live_time_s"));
     let column_indices = table.column_indices();
+    if let Some(&index) = column_indices.get(&format!("c{CHANNELS_MAX}"))
+        && let Some(row) = table.rows().next()
+    {
+        return Err(SpectraError::Value {
+            line: row.line,
+            column: row.place(index).column,
+            value: shortened(row.text(index)),
+            why: "is beyond the limit of 65,536 channels",
+        });
+    }
     let channels: Vec<usize> = (0..CHANNELS_MAX)
         .map_while(|channel| column_indices.get(&format!("c{channel}")).copied())
         .collect();
@@ -190,5 +200,12 @@ mod tests {
         let totalled = format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\nTotal,20,4,6.5\n");
         assert_eq!(read(&totalled).unwrap(), good);
         assert_eq!(read(&totalled.replace("6.5", "6")).unwrap().len(), 3);
+    }
+
+    #[test]
+    fn rejects_channels_beyond_the_limit() {
+        let table = "name,live_time_s,c0,c65536\nbackground,10,1,2\nCs137,10,3,4\n";
+        let error = read(table).unwrap_err().to_string();
+        assert!(error.contains("limit of 65,536 channels"), "{error}");
     }
 }

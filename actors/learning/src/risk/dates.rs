@@ -74,8 +74,17 @@ pub(super) fn normalize(text: &str, order: DateOrder) -> Option<String> {
             (year.parse().ok()?, month.parse().ok()?, day.parse().ok()?)
         }
     };
-    let is_valid = (1..=12).contains(&month) && (1..=31).contains(&day);
+    let is_valid = (1..=12).contains(&month) && (1..=days_in_month(year, month)).contains(&day);
     is_valid.then(|| format!("{year:04}-{month:02}-{day:02}"))
+}
+
+fn days_in_month(year: u32, month: u32) -> u32 {
+    let is_leap_year = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
+    match month {
+        2 => 28 + u32::from(is_leap_year),
+        4 | 6 | 9 | 11 => 30,
+        _ => 31,
+    }
 }
 
 fn parse_year_last(text: &str) -> Option<YearLastDate> {
@@ -114,6 +123,12 @@ mod tests {
             ("2020-01-31T10:00:00Z", Some("2020-01-31")),
             ("31.1.2020", Some("2020-01-31")),
             ("2020-13-01", None),
+            ("31.2.2020", None),
+            ("2020-04-31", None),
+            ("2021-02-29", None),
+            ("2100-02-29", None),
+            ("2020-02-29", Some("2020-02-29")),
+            ("2000-02-29", Some("2000-02-29")),
             ("20200131", None),
             ("43861", None),
             ("31/01/20", None),
