@@ -19,6 +19,8 @@ pub(super) struct Settings {
     pub(super) metrics: Option<SocketAddr>,
     /// On the first start for a scanner, files older than this are skipped.
     pub(super) backfill: Duration,
+    /// Default for mappings without a time zone.
+    pub(super) time_zone: Option<String>,
     pub(super) scanners: Vec<Scanner>,
 }
 
@@ -158,6 +160,7 @@ impl Settings {
             state_dir,
             metrics: raw.metrics,
             backfill: Duration::from_secs(3600) * raw.backfill_hours.unwrap_or(24),
+            time_zone: raw.time_zone,
             scanners,
         })
     }

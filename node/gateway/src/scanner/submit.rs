@@ -136,9 +136,10 @@ pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Fai
     }
 }
 
-pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &SubmitArgs) -> Result<Exit, Failure> {
+/// Returns the scanner's settings with `--mapping` applied, and the state directory from `--config`.
+fn load_scanner(args: &SubmitArgs) -> Result<(Scanner, Option<PathBuf>), Failure> {
     let requested = args.scanner.as_deref();
-    let (mut scanner, state_dir) = match &args.config {
+    let (mut scanner, state_dir, time_zone) = match &args.config {
         Some(file) => {
             let settings = Settings::load(file)?;
             let scanner = select_scanner(
@@ -147,13 +148,25 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
                 requested,
                 "the configuration",
             )?;
-            (scanner, Some(settings.state_dir))
+            (scanner, Some(settings.state_dir), settings.time_zone)
         }
-        None => (Scanner::new(requested.unwrap_or("scanner"), PathBuf::new()), None),
+        None => (Scanner::new(requested.unwrap_or("scanner"), PathBuf::new()), None, None),
     };
     if let Some(file) = &args.mapping {
-        scanner.mapping = Some(read_mapping(file)?);
+        let mut mapping = read_mapping(file)?;
+        if let Some(zone) = &time_zone {
+            mapping = mapping
+                .or_time_zone(zone)
+                .map_err(|reason| Failure::usage("--config", reason))?;
+        }
+        scanner.mapping = Some(mapping);
+        scanner.has_default_mapping = false;
     }
+    Ok((scanner, state_dir))
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &SubmitArgs) -> Result<Exit, Failure> {
+    let (mut scanner, state_dir) = load_scanner(args)?;
     let groups = find(&args.path, &mut scanner)?;
     for path in unmatched_paths(&scanner, &groups) {
         remark(sanitize_text(&format!(
@@ -167,7 +180,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
             fence.read_only(),
             state_dir.as_deref().map(load_or_create_key).transpose()?,
         );
-        if requested.is_none() && args.config.is_none() {
+        if args.scanner.is_none() && args.config.is_none() {
             scanner.name = select_scanner(
                 connected.scanners().await?,
                 |candidate| &candidate.name,
@@ -306,4 +319,30 @@ fn print_dry_run(
         json!({ "file": name, "containers_in_image": containers_in_image, "weighing": weighing, "record": record })
     };
     output.element(json, text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mapping_option_defaults_to_the_configured_time_zone() {
+        let dir = tempfile::tempdir().unwrap();
+        let (config, mapping) = (dir.path().join("gateway.toml"), dir.path().join("mapping.toml"));
+        let settings = "state_dir = 'state'\ntime_zone = 'Asia/Tokyo'\n[scanners.north]\nfolder = 'scans'\n";
+        std::fs::write(&config, settings).unwrap();
+        let args = SubmitArgs {
+            path: PathBuf::new(),
+            scanner: None,
+            config: Some(config),
+            mapping: Some(mapping.clone()),
+            dry_run: true,
+        };
+        for (text, zone) in [("time = 'Time'", "Asia/Tokyo"), ("time_zone = 'UTC'", "UTC")] {
+            std::fs::write(&mapping, text).unwrap();
+            let (scanner, _) = load_scanner(&args).unwrap();
+            assert!(format!("{:?}", scanner.mapping).contains(zone), "{scanner:?}");
+            assert!(scanner.expects_records());
+        }
+    }
 }
