@@ -380,7 +380,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     );
     fs::write(scale.folder.join("tickets.csv"), ticket).unwrap();
     port.nodes[1].kill().await.unwrap();
-    port.nodes[1] = port.node(1, true);
+    port.nodes[1] = port.node(2, true);
     let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
     let joined = Vec::from_iter(
         case["scans"]
