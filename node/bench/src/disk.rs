@@ -14,6 +14,7 @@ const WRITE_BYTES: usize = 4096;
 /// The test file is preallocated for this many writes.
 const MAX_WRITES: usize = 512;
 const MAX_DURATION: Duration = Duration::from_secs(1);
+const MAX_LATENCY_US: u64 = 600_000_000;
 /// Pause between the writes of a [`DiskProbe`], so that it adds negligible load.
 const PROBE_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -35,7 +36,7 @@ impl SyncLatency {
             let file = temp_file.as_file();
             file.write_all_at(&vec![0; WRITE_BYTES * MAX_WRITES], 0)?;
             file.sync_all()?;
-            let mut latencies = Histogram::<u64>::new(3).unwrap_or_else(|_| unreachable!("precision 3 is valid"));
+            let mut latencies = latency_histogram();
             let started = Instant::now();
             for index in 0..MAX_WRITES {
                 let before = Instant::now();
@@ -57,6 +58,11 @@ impl SyncLatency {
         };
         run().with_context(|| format!("writing to {}", dir.display()))
     }
+}
+
+/// The bounds are explicit because `saturating_record` clamps values instead of resizing the histogram.
+fn latency_histogram() -> Histogram<u64> {
+    Histogram::new_with_bounds(1, MAX_LATENCY_US, 3).unwrap_or_else(|_| unreachable!("the bounds are valid"))
 }
 
 /// Samples disk latency in the background during a benchmark. It is a lower bound on commit latency at that moment.
@@ -124,5 +130,12 @@ mod tests {
         thread::sleep(4 * PROBE_INTERVAL);
         assert!(probe.finish().unwrap() > Duration::ZERO);
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn histogram_records_slow_writes() {
+        let mut latencies = latency_histogram();
+        latencies.saturating_record(50_000);
+        assert!((50_000..50_050).contains(&latencies.value_at_quantile(0.5)));
     }
 }
