@@ -9,6 +9,8 @@ use clap::{Args, Subcommand, ValueEnum};
 use portcullis_command::duration::parse_duration;
 use portcullis_local::link::parse_bandwidth;
 
+pub(crate) const DEFAULT_NODES: u32 = 3;
+
 /// `portcullis bench`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum BenchCommand {
@@ -81,7 +83,7 @@ pub enum OtherSystem {
 #[derive(Debug, Clone, Args)]
 pub struct NodesArgs {
     /// Number of nodes to start, each a process on this machine.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=9))]
+    #[arg(long, default_value_t = DEFAULT_NODES, value_parser = clap::value_parser!(u32).range(1..=9))]
     pub nodes: u32,
     /// Directory for the nodes' data, kept afterwards; by default a temporary one that is removed.
     #[arg(long, value_name = "DIR")]
@@ -101,7 +103,7 @@ pub struct ComparisonArgs {
     #[arg(long, visible_alias = "compare", value_enum, conflicts_with = "tls")]
     pub beside: Option<OtherSystem>,
     /// Path of the etcd binary.
-    #[arg(long, value_name = "FILE", default_value = "etcd")]
+    #[arg(long, value_name = "FILE", default_value = "etcd", requires = "beside")]
     pub etcd: PathBuf,
 }
 

@@ -15,7 +15,7 @@ use tokio_util::task::TaskTracker;
 use super::etcd;
 use super::machine::Machine;
 use super::system::{System, SystemKind};
-use crate::args::{ComparisonArgs, NodesArgs, OtherSystem};
+use crate::args::{ComparisonArgs, DEFAULT_NODES, NodesArgs, OtherSystem};
 
 /// The systems are idle when together they use less than this share of a core.
 const IDLE_CPU: f64 = 0.25;
@@ -126,6 +126,17 @@ impl Harness {
         actors: bool,
         etcd_flags: &[String],
     ) -> anyhow::Result<()> {
+        if global.endpoints_given {
+            anyhow::ensure!(
+                !args.tls && args.set.is_empty(),
+                "--tls and --set cannot configure a running cluster: omit them or --endpoint"
+            );
+            // With --beside, --nodes sets the size of the other system.
+            anyhow::ensure!(
+                args.nodes == DEFAULT_NODES || comparison.beside.is_some(),
+                "--nodes cannot resize a running cluster: omit it or --endpoint"
+            );
+        }
         self.set_message("starting");
         let dir = self.work_dir.path().to_owned();
         // Report missing prerequisites before starting anything.

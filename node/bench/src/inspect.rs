@@ -99,6 +99,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         !global.endpoints_given,
         "bench inspect starts its own nodes, lanes and devices: omit --endpoint"
     );
+    anyhow::ensure!(!args.bed.tls, "bench inspect does not support --tls");
     if args.node_down {
         anyhow::ensure!(
             args.seconds >= 25.0,

@@ -173,7 +173,13 @@ async fn dispatch(harness: &mut Harness, global: &GlobalOptions, command: &Bench
         BenchCommand::Handover(args) => handover::run(harness, global, args).await,
         BenchCommand::Restart(args) => restart::run(harness, global, args).await,
         BenchCommand::Inspect(args) => inspect::run(harness, global, args).await,
-        BenchCommand::Ceiling(args) => ceiling::run(harness, args).await,
+        BenchCommand::Ceiling(args) => {
+            anyhow::ensure!(
+                !global.endpoints_given,
+                "bench ceiling uses no cluster: omit --endpoint"
+            );
+            ceiling::run(harness, args).await
+        }
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
         | BenchCommand::Scan(_)

@@ -59,6 +59,10 @@ struct DailyUsage {
 }
 
 pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench month starts its own node: omit --endpoint"
+    );
     let temporary;
     let dir = match &args.dir {
         Some(dir) => dir.as_path(),

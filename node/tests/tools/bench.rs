@@ -534,3 +534,23 @@ async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_l
     assert!(number(row, "missed_by_round_robin") > 300.0, "{row}");
     assert!(number(row, "ratio") <= 0.5, "{row}");
 }
+
+#[tokio::test]
+async fn options_without_effect_are_rejected() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    for (line, expected) in [
+        ("bench inspect --tls", "--tls"),
+        ("bench month --endpoint ADDRESS", "--endpoint"),
+        ("bench ceiling --endpoint ADDRESS", "--endpoint"),
+        ("bench commit --endpoint ADDRESS --tls", "--tls"),
+        ("bench read --endpoint ADDRESS --set raft.heartbeat_ms=40", "--set"),
+        ("bench stream --endpoint ADDRESS --nodes 5", "--nodes"),
+        ("bench commit --etcd etcd", "--beside"),
+    ] {
+        let line = line.replace("ADDRESS", &address);
+        let output = portcullis(&Vec::from_iter(line.split(' ')), BENCH_TIMEOUT).await;
+        assert_ne!(output.code, Some(0), "{line}");
+        assert!(output.stderr.contains(expected), "{line}: {output:?}");
+    }
+}
