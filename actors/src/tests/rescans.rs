@@ -1,4 +1,4 @@
-//! Tests of rescans on another lane before the conclusion. The domain calls a rescan `second_look` or `RescanPolicy`.
+//! Tests of rescans on another lane before the conclusion. The domain calls a rescan `second_look` or `LookAgain`.
 
 use std::time::Duration;
 

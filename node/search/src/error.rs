@@ -6,7 +6,7 @@ use rusqlite::ErrorCode;
 /// An error reading or writing the index.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The database was deleted or is corrupt. The next [`crate::Index::open_store`] starts an empty one.
+    /// The database was deleted or is corrupt. The next [`crate::Index::open`] starts an empty one.
     #[error("the search index is missing or damaged ({0}); it will be rebuilt from the decision log")]
     Damaged(String),
     /// An entry of the decision log cannot be decoded.

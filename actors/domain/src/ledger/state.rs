@@ -140,7 +140,7 @@ impl Ledger {
     /// Returns a copy of the ledger for restoring into a new cluster.
     ///
     /// The copy has no cluster id, and accepts no other command, until
-    /// [`Event::Restored`](crate::result_event::Event::Restored) assigns one. Node ids are no longer bound to data
+    /// [`Event::Restored`](crate::event::Event::Restored) assigns one. Node ids are no longer bound to data
     /// directories.
     pub fn detached(&self) -> Self {
         Self {
@@ -152,7 +152,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the active cluster version, or 0 before bootstrap. Use [`is_valid_at`](Self::holds) to gate version-dependent
+    /// Returns the active cluster version, or 0 before bootstrap. Use [`holds`](Self::holds) to gate version-dependent
     /// behaviour.
     pub fn version(&self) -> u32 {
         self.version

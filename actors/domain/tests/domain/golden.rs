@@ -1075,7 +1075,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::ReanalyseScan { .. } | ClusterCommand::LapseVisit { .. } => unreachable!("pinned in scans.rs"),
         ClusterCommand::ScannerHeartbeat { .. } => unreachable!("pinned in scans/lanes.rs"),
         ClusterCommand::RestoreFrozen { .. } => unreachable!("pinned in visits/recovery.rs"),
-        ClusterCommand::NoteBill { .. } => unreachable!("pinned in visits/ordinary_work.rs"),
+        ClusterCommand::NoteBill { .. } => unreachable!("pinned in visits/bulk_operations.rs"),
         ClusterCommand::CompareShadow { .. }
         | ClusterCommand::RecordFairness { .. }
         | ClusterCommand::AssessCanary { .. } => {
