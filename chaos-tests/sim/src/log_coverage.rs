@@ -21,7 +21,7 @@ pub(crate) const SOMETIMES: &[&str] = &[
     "evidence is sufficient, stopping",
     "fenced: the placement has ended",
     "giving up the call-up",
-    "leadership goes to a node whose clock is right",
+    "leadership goes to a node whose clock is right and whose certificate is valid",
     "leadership is handed over on request",
     "node is unresponsive, declaring it down",
     "the Raft log has failed",
