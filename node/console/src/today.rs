@@ -175,7 +175,7 @@ impl Tile {
         html! {
             section.panel.tile.attention[self.alert.is_some()] id=(format!("today-{}", self.id)) {
                 h2 { a href=(self.link) { (self.title) } }
-                p.value { b { (self.value) } " " span.m { (self.unit) } }
+                p.figure { b { (self.value) } " " span.m { (self.unit) } }
                 div.details { @if let Some(alert) = &self.alert { p.soon { (alert) } } (self.details) }
                 (self.trend)
             }
