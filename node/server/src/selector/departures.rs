@@ -44,7 +44,6 @@ enum Subject<'a> {
 
 struct Sweep<'a> {
     selector: &'a Selector,
-    /// The next entry of the log.
     next: u64,
     /// Lists whose import the sweep has seen in the log. They count as active from then on, even if they were
     /// reimported later.

@@ -21,7 +21,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_CONCURRENT_SEARCHES: usize = 128;
 
-/// Whether any bill is on hold.
 pub(super) fn any(ledger: &Ledger) -> bool {
     ledger.held_bills().next().is_some()
 }

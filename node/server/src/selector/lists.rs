@@ -67,7 +67,6 @@ impl Files {
         }
     }
 
-    /// The name and the content of each file.
     pub(crate) fn named(&self) -> Vec<(&str, &[u8])> {
         Vec::from_iter(self.files.iter().map(|file| (file.name.as_str(), &file.content[..])))
     }

@@ -146,7 +146,7 @@ impl Devices {
         };
         if !*self.core.heartbeats.watch_connected().borrow() {
             return Err(retry(format!(
-                "this node is cut off and cannot determine where {} runs; try another node",
+                "this node is partitioned and cannot determine where {} runs; try another node",
                 hello.lane
             )));
         }

@@ -37,7 +37,8 @@ pub(super) const MAX_READERS: usize = 16;
 /// Timeout for another node to report its replication progress.
 const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Request metadata key that makes `GetReading` return derived readings as their much smaller recipe. Used by backups.
+/// Request metadata key that makes `GetReading` return the much smaller recipe for recomputing derived readings,
+/// instead of the readings. Used by backups.
 pub const AS_STORED_HEADER: &str = "portcullis-as-stored";
 
 /// Where to look for a blob.

@@ -138,7 +138,6 @@ struct Watcher {
     conditions: Conditions,
     visits: BTreeMap<InspectionNo, EquipmentId>,
     custody: CustodyTracker,
-    /// The next log entry to process.
     next: u64,
     _permit: OwnedSemaphorePermit,
 }

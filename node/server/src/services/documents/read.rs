@@ -15,8 +15,8 @@ use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, declin
 /// Maximum number of file-level and message-level findings copied to each inspection. Findings about unread text come
 /// first.
 const SHARED_FINDINGS_MAX: usize = 5;
-/// Reserves space for the exercise marker, the finding about routine text (`asides`), and two findings added by the
-/// ledger, which would otherwise drop the last findings.
+/// Reserves space for the exercise marker, the finding about routine text, and two findings added by the ledger, which
+/// would otherwise drop the last findings.
 const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
 
 /// The port settings and state that parsing depends on.

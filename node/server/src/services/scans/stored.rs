@@ -84,7 +84,7 @@ pub(super) fn copy_files(scan: &mut Scan, inspection: InspectionNo, files: &[Ori
     copies.collect()
 }
 
-/// The inverse of [`Owner::pack_file`].
+/// The inverse of [`ReadingOrigin::pack_file`].
 fn unpack_file(digest: Digest, blob: &Bytes) -> Result<Bytes, Status> {
     let damaged = || status::internal(&format!("readings {digest} are not a file"));
     let mut content = Vec::new();

@@ -56,8 +56,8 @@ pub(super) struct CredentialUpdate {
 }
 
 impl CredentialUpdate {
-    /// Validates new credentials. If `is_first` is set, both a password and a key are required. `now` is the current
-    /// TOTP step.
+    /// Validates new credentials. If `is_enrolment` is set, both a password and a key are required. `current_step` is
+    /// the current TOTP step.
     pub(super) fn check(new: &pb::NewCredentials, user: &str, is_first: bool, now: u64) -> Result<Self, Status> {
         let invalid = |field: &str, detail: &str| status::invalid(&InvalidField::new(field, detail));
         let password = (is_first || !new.password.is_empty()).then(|| new.password.clone());

@@ -21,7 +21,7 @@ fn hotp(key: &[u8], counter: u64) -> u32 {
     u32::from_be_bytes([mac[offset] & 0x7f, mac[offset + 1], mac[offset + 2], mac[offset + 3]])
 }
 
-/// Verifies a code, allowing one time step of skew from `now`. Returns the matching step.
+/// Verifies a code, allowing one time step of skew from `current_step`. Returns the matching step.
 pub(super) fn verify(key: &[u8], code: &str, now: u64) -> Option<u64> {
     let typed: String = code.split_whitespace().collect();
     (now.saturating_sub(1)..=now + 1).rfind(|step| {

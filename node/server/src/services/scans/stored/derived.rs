@@ -17,7 +17,7 @@ use tonic::Status;
 use super::{Owner, Scans, unpack_file};
 use crate::services::readings::LookupScope;
 
-/// The image decoding parameters, the digests of the stored files, and the fields of the [`Owner`].
+/// The image decoding parameters, the digests of the stored files, and the fields of the [`ReadingOrigin`].
 type Recipe = ((ImageRecipe, Vec<Digest>), (DeviceId, (InspectionNo, Timestamp)));
 
 impl Owner<'_> {
