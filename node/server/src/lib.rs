@@ -15,7 +15,7 @@
 //! | [`heartbeat`], [`link`], [`neighbours`] | node-to-node communication outside Raft |
 //! | [`clock_guard`] | clock skew: whether this node may timestamp the log |
 //! | [`members`] | cluster membership: bootstrap, discovery and reconciliation |
-//! | `succession` | installs the promotion of a standby, and stops the nodes that it supersedes |
+//! | `promotion` | installs the promotion of a standby, and stops the nodes that it supersedes |
 //! | [`alarms`] | alarms about nodes and lanes |
 //! | [`last_hour`] | recent lane activity |
 //! | [`closed`] | closed inspections, which are only in the decision log |
@@ -31,7 +31,7 @@
 //! | [`archive`] | the object store for archived raw readings |
 //! | [`inference`] | the model servers of external algorithms |
 //! | [`actor_ports`] | implements the interfaces that the actors depend on |
-//! | [`backup`] | backs up a stopped node's data directory, and restores a backup as a new cluster |
+//! | [`backup`] | backs up a node's data directory, and restores a backup as a new cluster |
 //! | [`telemetry`] | logs, metrics and traces |
 //!
 //! Consensus is implemented in `portcullis-consensus`, and the screening rules in `portcullis-domain`.

@@ -34,7 +34,7 @@ impl fmt::Display for InsufficientMemory {
     }
 }
 
-/// Checks that allocating `needed` bytes leaves `reserve` percent of the limit free. Succeeds if the limit is unknown.
+/// Checks that allocating `needed` bytes leaves `reserve_percent` of the limit free. Succeeds if the limit is unknown.
 pub(crate) fn check(needed: u64, reserve: u64) -> Result<(), InsufficientMemory> {
     check_fits(needed, available_bytes(read_kernel, reserve))
 }

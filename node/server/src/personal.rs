@@ -79,16 +79,17 @@ struct Shared {
     pins: Mutex<BTreeMap<Digest, Instant>>,
     /// The parties in commands that this node has sealed but not yet responded to.
     in_flight: Mutex<InFlight>,
-    /// The watch lists that collectors are checked against.
+    /// Checks the names of a container's collectors (haulier, driver and vehicle) against the watch lists.
     lists: OnceLock<ScreeningFn>,
     vague_goods: VagueGoods,
     /// When a history query last waited for the replica to catch up.
     history_synced: Mutex<Option<Instant>>,
-    /// The number of log entries applied to the replica. `awaited` is the highest number that a query has waited for.
+    /// The number of log entries applied to the replica. `awaited_log_size` is the highest number that a query has
+    /// waited for.
     consumed: watch::Sender<u64>,
     awaited: watch::Sender<u64>,
-    /// The number of batches with erasures applied by this process. `purged` is its value at the start of the last
-    /// completed purge.
+    /// The number of batches with erasures applied by this process. `purged_erasure_count` is its value at the start of
+    /// the last completed purge.
     erasures: watch::Sender<u64>,
     purged: watch::Sender<Option<u64>>,
     /// Signalled when a referenced record is missing locally.

@@ -65,7 +65,7 @@ pub(super) fn admit(
 pub(super) struct Successor<T> {
     /// The node's clock is synchronized and its certificate is valid.
     pub(super) may_lead: bool,
-    /// The node is not drained.
+    /// The node is not drained, and its personal data store works.
     pub(super) in_service: bool,
     /// When the node's last heartbeat arrived.
     pub(super) heard_at: T,

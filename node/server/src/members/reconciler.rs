@@ -31,7 +31,7 @@ const UNREACHABLE_AFTER: Duration = Duration::from_secs(5);
 /// A learner that lags by at most this many Raft entries has caught up.
 const CAUGHT_UP_LAG_MAX: u64 = 1_000;
 
-/// One membership change.
+/// One membership change. `Learn` adds the node as a Raft learner, and `Expel` removes a learner from the Raft group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Step {
     Learn(NodeId, String),

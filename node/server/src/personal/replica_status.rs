@@ -252,7 +252,7 @@ fn alarm_changes(ledger: &Ledger, lost: u64) -> Vec<ClusterCommand> {
 mod tests {
     use super::*;
 
-    /// Builds the status of a 100-entry log from `(checked, missing, lost)` reports for nodes 1, 2, and so on.
+    /// Builds the status of a 100-entry log from `(checked_log_size, missing, lost)` reports for nodes 1, 2, and so on.
     fn replica_status(lost_in_alarm: u64, members: &[Option<(u64, u64, u64)>]) -> ReplicaStatus {
         let report = |(checked, missing, lost)| ReplicaReport { checked, missing, lost };
         let members = (1..).map(NodeId).zip(members.iter().map(|counts| counts.map(report)));

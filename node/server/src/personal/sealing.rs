@@ -33,7 +33,7 @@ pub(crate) struct Sealed<'a> {
     personal: &'a PersonalData,
     /// The records stored for the commands.
     pinned: Vec<Digest>,
-    /// The containers registered in `InFlight`. Released on drop.
+    /// The containers registered in `InFlightParties`. Released on drop.
     containers: Vec<EquipmentId>,
     /// The sealing error, and the indices of the commands that needed sealing.
     failure: Option<(Status, Vec<usize>)>,

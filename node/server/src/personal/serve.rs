@@ -17,8 +17,8 @@ use super::{PersonalData, pieces, unavailable};
 pub(crate) struct ReplicaService(pub(crate) PersonalData);
 
 impl ReplicaService {
-    /// Rejects requests from other clusters. A node at a reused address must not receive their names or count towards
-    /// their quorum.
+    /// Rejects requests from other clusters. A node at a reused address must not receive another cluster's personal
+    /// data or count towards its quorum.
     fn check_cluster<T>(&self, request: &Request<T>) -> Result<(), Status> {
         let own = self.0.0.peers.cluster.to_string();
         match request

@@ -194,7 +194,7 @@ impl<'a> Inventory<'a> {
         Ok(intact)
     }
 
-    /// Like `has`, for an object from an earlier backup whose key ends with its SHA-256.
+    /// Like `is_intact`, for an object from an earlier backup whose key ends with its SHA-256.
     pub(super) async fn still_has(&self, key: &str) -> anyhow::Result<bool> {
         self.expect_present(key);
         match key.rsplit('/').next().and_then(|digest| digest.parse().ok()) {

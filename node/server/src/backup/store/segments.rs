@@ -9,7 +9,6 @@ use bytes::{Buf as _, BufMut as _};
 use portcullis_domain::id::Digest;
 use portcullis_personal::Record;
 
-/// Mean sizes of a full segment and of a tail segment.
 const FULL_BYTES: u64 = 512 << 10;
 const TAIL_BYTES: u64 = 16 << 10;
 /// Forces a segment boundary at this size.
