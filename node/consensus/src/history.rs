@@ -281,7 +281,7 @@ impl HistoryReader {
         self.content.roots.len() as u64
     }
 
-    /// Checks a full bundle against the root of the log, and returns its path within the folder.
+    /// Checks a full bundle against the root of the log, and returns its path relative to the data directory.
     ///
     /// # Errors
     /// Fails if the bundle is missing or damaged.

@@ -86,8 +86,9 @@ pub struct Settings {
     pub disk: Arc<dyn Disk>,
     /// Where blocking work is run.
     pub blocking: Blocking,
-    /// Applies the whole Raft log at the start, including entries not known to be committed. For recovery from a copy of the last
-    /// node's folder: a follower learns that an entry is committed only with the next message. Never for a member of a cluster.
+    /// Applies the whole Raft log at startup, including entries not known to be committed. Used to recover from a copy
+    /// of the last surviving node's data directory, because a follower only learns of a commit with the leader's next
+    /// message. Must never be set for a cluster member.
     pub commit_whole_log: bool,
     /// Opens the index store.
     pub open_store: OpenStore,

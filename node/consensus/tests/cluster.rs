@@ -600,7 +600,8 @@ async fn leadership_transfer_fails_no_request() {
                 while !stopped.load(Ordering::Relaxed) {
                     written += 1;
                     let start = Instant::now();
-                    // Retry if the old leader left the outcome unknown; request IDs make retries idempotent.
+                    // Retry if the old leader left the outcome unknown. This is safe because repeating `node_up` has no
+                    // effect.
                     while let Err(error) = propose(&node, node_up(writer * 1_000_000 + written)).await {
                         assert!(matches!(error, ProposeError::Unknown { .. }), "{error}");
                     }

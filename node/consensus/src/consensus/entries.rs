@@ -8,7 +8,7 @@ use crate::catch_up::entries::read_entries;
 use crate::consensus::Consensus;
 use crate::errors::ReadError;
 
-/// Entries per read in `follow`.
+/// Entries per read in `stream_entries`.
 const FOLLOW_BATCH_SIZE: usize = 256;
 
 impl Consensus {

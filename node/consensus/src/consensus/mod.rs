@@ -200,7 +200,7 @@ impl Consensus {
         self.inner.node
     }
 
-    /// The incarnation of this node's data folder.
+    /// The incarnation of this node's data directory.
     pub fn incarnation(&self) -> Incarnation {
         self.inner.incarnation
     }

@@ -12,7 +12,7 @@ use crate::consensus::Consensus;
 const THROTTLE_FACTOR: u32 = 19;
 
 impl Consensus {
-    /// Checks every bundle of the decision log. [`Self::log_damage`] has the result.
+    /// Checks every bundle of the decision log. Use [`Self::log_damage`] to get the result.
     pub fn scrub_log(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             for number in 0..self.log_coverage().bundles {

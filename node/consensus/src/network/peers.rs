@@ -250,7 +250,7 @@ pub fn tuned_endpoint(address: &str) -> Endpoint {
         .http2_keep_alive_interval(Duration::from_secs(2))
         .keep_alive_timeout(Duration::from_secs(2))
         .keep_alive_while_idle(true)
-        // Drains in 4 s at 2 Mbit/s, well within the timeout of a call that waits behind it.
+        // A full stream window drains in 4 s at 2 Mbit/s, well within the timeout of a call that is queued behind it.
         .initial_stream_window_size(1 << 20)
         .initial_connection_window_size(32 << 20)
 }

@@ -321,7 +321,7 @@ impl InFlightRequests {
         Some(since).max(self.activity.latest())
     }
 
-    /// Waits for the next response. Yields `Err(None)` after `limit` without progress.
+    /// Waits for the next response. Yields `Err(None)` after `idle_timeout` without progress.
     async fn next_response(
         &self,
         responses: &mut (impl Stream<Item = Result<pb::AppendResponse, Status>> + Unpin),
@@ -410,8 +410,8 @@ impl NetSnapshot<TypeConfig> for Peer {
 }
 
 impl Peer {
-    /// Sends a snapshot file and waits until it is installed. `limit` is an idle timeout, not an overall deadline. The
-    /// future is boxed to hide the stream's type, which openraft's trait does not accept.
+    /// Sends a snapshot file and waits until it is installed, without an overall deadline. The future is boxed to hide
+    /// the stream's type, which openraft's trait does not accept.
     fn send_snapshot(
         &self,
         vote: &Vote,

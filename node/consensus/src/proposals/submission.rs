@@ -250,7 +250,7 @@ mod tests {
             assert!(command.claim());
             assert!(!command.mark_in_doubt(), "compare-and-set commands are not idempotent");
             command.unclaim();
-            assert!(command.claim(), "an in-doubt command can be claimed again");
+            assert!(command.claim(), "an in-doubt command can be sent again");
             match number {
                 0 => command.finish(applied(7)),
                 1 => command.finish(Err(ProposeError::not_applied(Reason::NoLeader, "gone"))),

@@ -337,7 +337,7 @@ impl WriteQueue {
         state.take_batch(batch);
     }
 
-    /// The async equivalent of `next_on_thread`.
+    /// The async equivalent of `next_batch_blocking`.
     pub(super) async fn next_on_task(&self, batch: &mut Batch, flush_when_idle: bool) {
         loop {
             {

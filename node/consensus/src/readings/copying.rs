@@ -80,7 +80,8 @@ impl Readings {
         loop {
             let since = Instant::now();
             let (layout, standby) = (self.own_layout(), self.is_standby());
-            // After a restart, only the number of lost readings is known, so rescan to recover their digests.
+            // After a restart, only the number of lost readings is known, so scan the log again to recover their
+            // digests.
             let lost_digests_unknown = progress.lost > 0 && self.lost().is_empty();
             if layout != progress.layout || lost_digests_unknown {
                 tracing::info!(keepers = ?layout.nodes(), "looking for the readings that belong on this node");

@@ -148,7 +148,7 @@ impl Contents {
         Err(io::Error::from_raw_os_error(code))
     }
 
-    /// Counts a mutating call against `calls_left`; fails if the disk is dead.
+    /// Counts a mutating call against `mutations_left`; fails if the disk is dead.
     fn record_mutation(&mut self) -> io::Result<()> {
         match &mut self.calls_left {
             Some(0) => Err(io::Error::from_raw_os_error(EIO)),
@@ -291,7 +291,7 @@ impl ModelDisk {
         self.lock().failed
     }
 
-    /// Calls so far.
+    /// Number of calls of this kind so far.
     pub fn calls(&self, call: Call) -> u64 {
         self.lock().calls[call as usize]
     }

@@ -25,7 +25,7 @@ pub(super) struct File {
     content: Vec<u8>,
     /// The content on disk once the syncs in progress complete.
     durable: Vec<u8>,
-    /// Sectors in which the two differ, with their write times.
+    /// Sectors in which `content` and `durable` differ, with their write times.
     dirty: BTreeMap<usize, Duration>,
     /// Sectors that syncs in progress overwrite, oldest first.
     undo: Vec<SectorUndo>,

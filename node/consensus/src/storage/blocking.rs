@@ -9,7 +9,7 @@ pub enum Blocking {
     /// Runs the work on the runtime's blocking thread pool.
     #[default]
     Threads,
-    /// Runs the work on the calling task, then sleeps for the disk's [reported latency](Blocking::took).
+    /// Runs the work on the calling task, then sleeps for the disk's [reported latency](Blocking::add_latency).
     Inline,
 }
 
