@@ -213,9 +213,9 @@ impl Attachment {
         }
     }
 
-    /// Attaches directly to the node that runs the lane (its home), so that failures of other nodes do not affect the
-    /// device. Falls back to relaying through `seed_node` if the home node is unreachable. `connect_home` returns a
-    /// channel to the home node.
+    /// Attaches directly to the node that runs the lane (its owner), so that failures of other nodes do not affect the
+    /// device. Falls back to relaying through `seed_node` if the owner is unreachable. `connect_owner` returns a
+    /// channel to the owner.
     pub async fn open_at_home(
         seed_node: Channel,
         connect_home: impl Fn(&LaneHome) -> Channel,

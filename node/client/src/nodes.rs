@@ -194,7 +194,7 @@ impl Nodes {
         self.call(request).await
     }
 
-    /// Like `call`, with `attempt` controlling how the timeout is divided in the first round.
+    /// Like `call`, with `split` controlling how the timeout is divided in the first round.
     pub async fn call_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, CallError> {
         let body = Bytes::from(request.encode_to_vec());
         let retry_delay = match request.request_id() {

@@ -109,7 +109,7 @@ impl Cluster {
         self.call_if_supported(request).await
     }
 
-    /// Like `call`, with `attempt` controlling how the timeout is divided in the first round.
+    /// Like `call`, with `split` controlling how the timeout is divided in the first round.
     pub async fn call_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
         let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
         let response = self.nodes.call_with(request, attempt).await;

@@ -116,7 +116,7 @@ impl Failure {
         self
     }
 
-    /// Adds a next step for the user.
+    /// Adds a hint that suggests a next step to the user.
     pub fn next(mut self, next: impl Into<String>) -> Self {
         self.next.push(next.into());
         self

@@ -134,8 +134,8 @@ impl Layout {
         }
     }
 
-    /// Returns whether the output is CSV. Callers should then emit their table even if it has no rows, so that the
-    /// header is printed.
+    /// Returns whether the output is CSV, which contains only tables. Callers should then emit their table with all its
+    /// columns, even if it has no rows.
     pub fn is_csv(self) -> bool {
         self.csv
     }

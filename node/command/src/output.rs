@@ -122,7 +122,7 @@ impl Output {
         self.file_or_table(json, text, |_| text.to_owned())
     }
 
-    /// Like `file`, but defaults to `table` on a terminal.
+    /// Like `print_file`, but defaults to `table` on a terminal.
     pub fn file_or_table(
         &mut self,
         json: impl FnOnce() -> Value,

@@ -307,7 +307,7 @@ async fn drain(
         cluster.call(&request).await?.applied
     };
     let message = match drained {
-        true => format!("{node} is drained: its actors move to other nodes, and it keeps its vote"),
+        true => format!("{node} is drained: its tasks move to other nodes, and it remains a voter"),
         false => format!("{node} is back in service"),
     };
     let extra_fields = json!({ "node": node.0, "drained": drained });

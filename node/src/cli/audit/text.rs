@@ -57,7 +57,7 @@ pub(super) fn checkpoint_facts(report: &Report) -> Vec<(&'static str, String)> {
             "extends",
             only_if(
                 !sizes.is_empty(),
-                format!("kept checkpoints of {} entries", sizes.join(", ")),
+                format!("saved checkpoints of {} entries", sizes.join(", ")),
             ),
         ),
     ]

@@ -405,8 +405,8 @@ fn score_table(inspection: &v1::Inspection, layout: Layout) -> String {
     table_or_empty(&columns, rows, layout)
 }
 
-/// Returns the device name, plus the sensor kind for custom sensors, because an algorithm shares its device with the
-/// scanner.
+/// Returns the device name, plus the sensor kind for custom sensors, because an external algorithm reports under the
+/// scanner's device name.
 fn source_label(contribution: &v1::Contribution) -> String {
     match contribution.sensor_kind.as_str() {
         "" => contribution.source.clone(),

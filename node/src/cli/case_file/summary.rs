@@ -44,7 +44,7 @@ pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> Stri
     .concat()
 }
 
-/// Renders the headline and key facts, then the caller's `facts`, then the evidence for the verdict.
+/// Renders the headline and key facts, then `extra_fields`, then the evidence for the verdict.
 pub(in crate::cli) fn render_verdict(case: &v1::Inspection, facts: &[(&str, String)], layout: Layout) -> String {
     let evidence_findings = case.evidence.iter().flat_map(|item| &item.findings);
     let mut codes =

@@ -20,7 +20,7 @@ pub(super) struct GroundTruth {
     pub(super) hides_object: bool,
     /// Evidence index of the side view to use: the latest with marks, or else the latest.
     pub(super) image: Option<usize>,
-    /// The analysts' marks on `image`.
+    /// The analysts' marks on that image.
     pub(super) marks: Vec<v1::ImageMark>,
 }
 

@@ -1,4 +1,4 @@
-//! Tests that a restored cluster blocks all releases until two officers confirm the recovery (P23).
+//! Tests that a restored cluster blocks all releases until two officers confirm the recovery (invariant P23).
 
 use portcullis_domain::audit::Audit;
 use portcullis_domain::command::RecoveryCommand;
