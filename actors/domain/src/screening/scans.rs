@@ -603,7 +603,7 @@ impl Inspection {
             .max(flagged_by_analyst.then_some(Tier::Review))
     }
 
-    /// Returns the required sensors that no usable scan covers.
+    /// Returns the sensors that the next scan requires and that no usable scan covers.
     pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
         let available = self.evidence_at(&self.usable_evidence());
         let mut needs = self.needs(policy);

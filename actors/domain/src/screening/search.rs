@@ -69,7 +69,7 @@ impl Disposition {
 /// A search query. All non-empty conditions must match. Conditions on goods may match different goods items.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Query {
-    /// Any part of the container number: at least [`Self::CONTAINER_MIN`] ASCII letters and digits.
+    /// Any part of the container number: at least [`Self::MIN_CONTAINER_FRAGMENT_LEN`] ASCII letters and digits.
     pub container: String,
     /// Words that must all occur in the goods descriptions. Words of three or more letters also match as prefixes.
     pub goods: Vec<String>,

@@ -4,7 +4,7 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, ListName, Principal, Timestamp};
 use crate::screening::selection::Day;
 
-/// The maximum number of shares. The same limit applies to partners.
+/// The maximum number of shares (shared watch lists). The same limit applies to partners.
 pub const SHARES_MAX: usize = 32;
 /// The maximum length of a share or partner name, in bytes.
 pub const NAME_MAX: usize = 48;

@@ -1,4 +1,5 @@
-//! The state of a container's visit besides its screening: arrival, permit to move, stops, collector and closure.
+//! The state of a container's visit besides its screening: arrival, permit to move, stops (holds on a bill or by
+//! another agency), collector (haulier, driver and vehicle) and closure.
 
 use std::fmt;
 use std::str::FromStr;
@@ -337,7 +338,7 @@ impl Inspection {
         self.was_handled() || self.usable_scans().next().is_some()
     }
 
-    /// Like `was_seen`, but ignores scans, because a scanner may be outside the gate.
+    /// Like `was_physically_present`, but ignores scans, because a scanner may be outside the gate.
     pub(crate) fn was_handled(&self) -> bool {
         let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
         let examined = self.targeting.found().is_some() || self.visit.nqr.is_some() || !self.visit.air.0.is_empty();

@@ -1,5 +1,5 @@
-//! The release gate (P19): no code path releases a container with an unresolved blocker, regardless of the order of its
-//! documents.
+//! The release gate (invariant P19): no code path releases a container with an unresolved blocker, regardless of the
+//! order of its documents.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};

@@ -135,7 +135,7 @@ fn a_million_closed_inspections() {
     }
     let (answers, spent) = port.ledger.answered_count();
     eprintln!(
-        "within a day: {answers} answers, {spent} spent requests, {} MB more resident, snapshot {} bytes",
+        "within a day: {answers} cached responses, {spent} expired requests, {} MB more resident, snapshot {} bytes",
         (resident_bytes() - before) >> 20,
         to_bytes(&port.ledger).len()
     );
@@ -146,7 +146,7 @@ fn a_million_closed_inspections() {
     let (answers, spent) = port.ledger.answered_count();
     let bytes = to_bytes(&port.ledger);
     eprintln!(
-        "a day later: {answers} answers, {spent} spent requests, snapshot {} bytes",
+        "a day later: {answers} cached responses, {spent} expired requests, snapshot {} bytes",
         bytes.len()
     );
     drop(port);

@@ -95,7 +95,7 @@ impl Parts {
     pub(crate) fn of(ledger: &Ledger) -> Self {
         let bytes = to_bytes(ledger);
         let mut reader = Reader::new(&bytes);
-        let parts = Self::read(&mut reader).expect("snapshot layout should match `Parts::read`");
+        let parts = Self::read(&mut reader).expect("snapshot layout should match `SnapshotFields::read`");
         assert_eq!(reader.remaining(), 0, "trailing bytes in snapshot");
         parts
     }

@@ -1,4 +1,5 @@
-//! Standalone scan records (P22): selections, revocations, unannounced and misread containers, and arrival order.
+//! Standalone scan records (invariant P22): selections, revocations, unannounced and misread containers, and arrival
+//! order.
 
 mod candidates;
 mod four_lanes;
@@ -464,8 +465,8 @@ fn permutations(count: usize) -> Vec<Vec<usize>> {
     })
 }
 
-/// The steps are two scans, an update of the first scan, and the manifest twice. `settle` optionally runs after each
-/// step.
+/// The steps are two scans, an update of the first scan, and the manifest twice. `run_pipeline` optionally runs after
+/// each step.
 #[apply(from_v5!)]
 fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
     let config = ProptestConfig {

@@ -538,7 +538,7 @@ fn ordinary_cargo_may_skip_an_x_ray_that_the_policy_does_not_require(version: Ve
     port.assert_consistent();
 }
 
-/// Checks P15 for arbitrary sequences of commands from a terminal system, an analyst and one officer.
+/// Checks invariant P15 for arbitrary sequences of commands from a terminal system, an analyst and one officer.
 ///
 /// Before cluster version 6, any lane accepts a container that has no draw and needs no additional sensors.
 /// An officer's release then replaces the scan of that visit.

@@ -75,7 +75,8 @@ impl Comparison {
 
 impl Inspection {
     /// Returns whether the active policy's verdict overrides the canary's: either for a nuclear reason, or because
-    /// required evidence is missing, inconclusive, stale, drifting or not authentic (P7).
+    /// evidence that the active policy requires is missing, inconclusive, stale, drifting or not authentic (invariant
+    /// P7).
     pub(crate) fn active_overrides_canary(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let unmet = active.reasons.iter().filter(|reason| match reason {
             Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,

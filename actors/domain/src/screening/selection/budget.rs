@@ -12,7 +12,7 @@ use crate::base::id::Timestamp;
 
 /// The size of the sliding window of recent risks.
 pub const WINDOW: usize = 2048;
-/// While credit is at its limit, each container evicts this many old risks, down to `WINDOW_MIN`.
+/// While credit is at its limit, each container evicts this many old risks, down to `MIN_RISK_WINDOW_LEN`.
 const EVICTION_BATCH: usize = 32;
 const WINDOW_MIN: usize = 64;
 /// The cost of one scan, in credit units.

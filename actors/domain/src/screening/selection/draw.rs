@@ -107,8 +107,7 @@ impl Draw {
     }
 }
 
-/// Returns the channel that the random value `lot` selects, if any. A container drawn for an examination is also
-/// scanned.
+/// Returns the channel that `random_value` selects, if any. A container drawn for an examination is also scanned.
 pub fn sample(policy: &SelectionPolicy, lot: u32) -> Option<Channel> {
     if lot < policy.random_examination_ppm {
         Some(Channel::Examination)

@@ -106,7 +106,7 @@ impl Inspection {
         }
     }
 
-    /// Returns `policy` with its required evidence adjusted to this container's channel (P7).
+    /// Returns `policy` with its required evidence adjusted to this container's channel (invariant P7).
     pub fn policy_for<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
         let controls = match self.required_controls() {
             Some(RequiredControls { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,

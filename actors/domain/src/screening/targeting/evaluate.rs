@@ -1,7 +1,7 @@
 //! Three-valued evaluation with a step budget.
 //!
-//! A missing field is not a value (P14). It propagates like an error in CEL: through every operator, except that `&&`, `||`,
-//! `exists` and `all` ignore it if another operand decides the result.
+//! A missing field is not a value (invariant P14). It propagates like an error in CEL: through every operator, except
+//! that `&&`, `||`, `exists` and `all` ignore it if another operand decides the result.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

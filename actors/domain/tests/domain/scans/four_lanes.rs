@@ -1,5 +1,5 @@
-//! A terminal with four lanes, each with an X-ray scanner, a portal and a weighbridge. The same tests run with devices that attach over
-//! gRPC, with devices that write files, and with both on one lane (P24).
+//! A terminal with four lanes, each with an X-ray scanner, a portal and a weighbridge. The same tests run with devices
+//! that attach over gRPC, with devices that write files, and with both on one lane (invariant P24).
 
 mod inbox;
 mod joining;

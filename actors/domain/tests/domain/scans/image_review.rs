@@ -1,4 +1,4 @@
-//! Tests for image review by analysts, and for how it blocks a release (P19).
+//! Tests for image review by analysts, and for how it blocks a release (invariant P19).
 
 mod allocation;
 mod pilot;

@@ -255,7 +255,8 @@ impl Port {
         )
     }
 
-    /// Submits one officer's release ruling, which may need a second officer's approval.
+    /// Submits one officer's release ruling, which may need a second officer's approval. In the command, `alone` marks
+    /// an emergency release and `facts` is the case version that the officer saw.
     pub(crate) fn release(&mut self, officer: &str, container: &str, is_emergency: bool) -> CommandResult {
         let decide = ExternalBody::Decide {
             inspection: self.case(container).no,

@@ -1,4 +1,4 @@
-//! Tests for containers scanned on two lanes, over every combination of transports (P24).
+//! Tests for containers scanned on two lanes, over every combination of transports (invariant P24).
 
 use super::*;
 

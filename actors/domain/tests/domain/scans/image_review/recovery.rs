@@ -1,4 +1,5 @@
-//! Tests that recovery from a backup handles scanner gateways, lost verdicts and exits after the backup (P23).
+//! Tests that recovery from a backup handles scanner gateways, lost verdicts and exits after the backup (invariant
+//! P23).
 
 use portcullis_domain::command::{DocumentCommand, RecoveryCommand, ReportCommand};
 use portcullis_domain::id::{ClusterId, LaneId};

@@ -1,4 +1,5 @@
-//! Tests that uploaded scans need a second person's approval (P15), and that gate-out previews show repeated exits.
+//! Tests that uploaded scans need a second person's approval (invariant P15), and that gate-out previews show repeated
+//! exits.
 
 use portcullis_domain::access::{Grant, Name, Role};
 use portcullis_domain::id::Epoch;
