@@ -71,8 +71,8 @@ impl PromotionState {
         }
     }
 
-    /// If `status` is a peer's [`refusal`], writes the marker that prevents this node from restarting and returns the
-    /// shutdown reason.
+    /// If `status` is a peer's [`superseded_error`], writes the marker that prevents this node from restarting and
+    /// returns the shutdown reason.
     pub(crate) fn superseded_by(&self, status: &Status) -> Option<String> {
         status
             .get_details_error_info()

@@ -1,5 +1,5 @@
 //! Checks that each four-eyes action was requested by one officer and approved by another before the request expired
-//! (P15).
+//! (invariant P15).
 
 use std::collections::BTreeMap;
 

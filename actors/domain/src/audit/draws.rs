@@ -1,5 +1,5 @@
 //! Checks that each random draw has a valid proof under the logged key, follows the logged rates, and is the only draw
-//! for its visit (P15).
+//! for its visit (invariant P15).
 
 use std::collections::BTreeMap;
 

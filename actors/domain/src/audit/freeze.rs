@@ -1,4 +1,4 @@
-//! Checks that, after a restore, no container leaves until two officers have confirmed the recovery (P23).
+//! Checks that, after a restore, no container leaves until two officers have confirmed the recovery (invariant P23).
 
 use std::collections::BTreeSet;
 

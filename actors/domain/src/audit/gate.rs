@@ -1,5 +1,5 @@
-//! Checks that no container is released while a release condition is unmet (P19). `selections.rs` covers customs holds
-//! and controls.
+//! Checks that no container is released while a release condition is unmet (invariant P19). `selections.rs` covers
+//! customs holds and controls.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
 //! Checks that no container is released with an unread image, and that no single person overrules an image analyst
-//! (P19).
+//! (invariant P19).
 //!
 //! If the policy requires every image to be read, the expected images are derived from the evidence. Under other
 //! policies, the choice of images is checked by [`Replay`](crate::ledger::Replay).

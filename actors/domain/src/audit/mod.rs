@@ -33,18 +33,18 @@ use crate::screening::policy::Tier;
 /// An invariant checked by the audit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AuditInvariant {
-    /// P2: an inspection has at most one conclusion.
+    /// Invariant P2: an inspection has at most one conclusion.
     OneConclusion,
-    /// P4: a container is on at most one lane, and a lane scans one container at a time.
+    /// Invariant P4: a container is on at most one lane, and a lane scans one container at a time.
     OneLane,
-    /// P5: an actor that has lost its placement changes nothing.
+    /// Invariant P5: an actor that has lost its placement changes nothing.
     Fenced,
-    /// P7: a container leaves only if it was released, seized, or observed on an observe-only lane.
+    /// Invariant P7: a container leaves only if it was released, seized, or observed on an observe-only lane.
     LeavesFree,
-    /// P15: no single person can deselect a container, repeat its draw or lift its hold.
+    /// Invariant P15: no single person can deselect a container, repeat its draw or lift its hold.
     SelectionStands,
-    /// P19: no container is released while a release condition is unmet. This includes the freeze after a restore
-    /// (P23).
+    /// Invariant P19: no container is released while a release condition is unmet. This includes the freeze after a
+    /// restore (invariant P23).
     ReleaseGate,
 }
 
@@ -121,7 +121,7 @@ impl Audit {
         self.check(entry, leaf);
     }
 
-    /// Like `follow`, but skips the draw proof, which has already been verified.
+    /// Like `check_entry`, but skips the draw proof, which has already been verified.
     pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
         self.selections.draws.proof_verified = true;
         self.check(entry, leaf.leaf());
@@ -192,7 +192,7 @@ impl Audit {
     }
 }
 
-/// Returns whether `leaf` authorises opening a barrier for this container (P7).
+/// Returns whether `leaf` authorises opening a barrier for this container (invariant P7).
 pub fn releases(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
     let opens = match &leaf.event {
         // A repeat pass of a container that stays released.

@@ -1,5 +1,5 @@
 //! Audits selections and holds: controls are dropped only by a waiver, and no container is released or leaves while a
-//! control is outstanding (P15).
+//! control is outstanding (invariant P15).
 
 #[cfg(test)]
 mod tests;

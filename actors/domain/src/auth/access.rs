@@ -187,7 +187,7 @@ pub struct Grant {
 canonical!(struct Grant { name, role, terminal });
 
 impl Grant {
-    /// Returns whether this is a cluster-wide administrator grant.
+    /// Returns whether this is a port-wide administrator grant.
     pub fn administers(&self) -> bool {
         self.role == Role::Administrator && self.terminal.is_none()
     }

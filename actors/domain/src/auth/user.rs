@@ -6,8 +6,8 @@ use crate::base::id::{Digest, Timestamp};
 /// The number of recovery codes in a credential record.
 pub const RECOVERY_CODES: usize = 10;
 
-/// The state of an account. It is retained after the account is removed, so that the origins of its pending requests
-/// stay known.
+/// The state of an account. It is retained after the account is removed, so that its pending requests can still be
+/// traced to its sponsors.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct User {
     /// The digest of the unused invitation's secret, and its expiry time.

@@ -80,7 +80,7 @@ impl DetectedEncoding {
 /// Decodes a file's contents and strips the byte-order mark.
 ///
 /// # Errors
-/// Fails with [`NotText`], which gives the line and a remedy, if the input is invalid in its detected encoding.
+/// Fails with [`TextDecodeError`], which gives the line and a remedy, if the input is invalid in its detected encoding.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let DetectedEncoding { form, mark } = DetectedEncoding::of(bytes);
     let rest = bytes.get(mark..).unwrap_or_default();

@@ -18,7 +18,7 @@
 //! - **A new command:** declare the version required to decode it in
 //!   [`CommandBody::required_version`](crate::command::CommandBody::required_version).
 //! - **A new finding code:** declare the first version whose commands may contain it in
-//!   [`FindingCode::since`](crate::finding::FindingCode::since), and its substitute for earlier versions in
+//!   [`FindingCode::min_version`](crate::finding::FindingCode::min_version), and its substitute for earlier versions in
 //!   `downgrade_to`.
 //!
 //! A version is frozen once a binary that supports it is released. The next change needs a new version.

@@ -60,7 +60,7 @@ pub enum AlarmKey {
     List(ListName),
     /// Containers cannot be checked against a partner's list.
     Partner(ListName),
-    /// A canary was rolled back, or the checkpoints for new policies were lowered.
+    /// A canary was rolled back, or the requirements for activating a policy were lowered.
     Rollout(RolloutAlarm),
     /// A lane of a port in service was made observe-only.
     Observing(LaneId),

@@ -1,5 +1,5 @@
-//! Determines whether a node is ready to serve requests (P18). `/readyz`, gRPC health, `cluster wait` and systemd all
-//! use this check.
+//! Determines whether a node is ready to serve requests (invariant P18). `/readyz`, gRPC health, `cluster wait` and
+//! systemd all use this check.
 
 use std::fmt;
 

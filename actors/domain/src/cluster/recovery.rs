@@ -165,7 +165,7 @@ pub struct Recovery {
     pub(crate) entries: Vector<Entry>,
     /// The terminals whose report is complete.
     pub(crate) reported: Vector<TerminalId>,
-    /// The most recent first confirmation, which may have lapsed, followed by the second confirmation.
+    /// The first officer's latest confirmation, which may have lapsed, followed by the second officer's.
     pub(crate) confirmations: Vector<Confirmation>,
     /// The minute of the restore, used as the leading digits of this cluster's epochs.
     pub(crate) generation: u64,

@@ -30,7 +30,7 @@ pub struct Explanation {
     pub sentence: String,
     /// The deciding reason and its evidence.
     pub cause: Cause,
-    /// Each source's observations, in the same order as the terms of each sum.
+    /// Each source's observations, in the same order as the terms of each score breakdown.
     pub views: Vec<View>,
     /// Each family's score breakdown, starting with the highest score relative to its review threshold.
     pub sums: Vec<Sum>,
@@ -355,7 +355,7 @@ pub fn adds_up(sum: &Sum) -> bool {
 }
 
 /// Formats the scores of all families as one line of a report.
-#[deprecated(note = "unused; format each score with `decibans`")]
+#[deprecated(note = "unused; format each score with `format_decibans`")]
 pub fn score_line(scores: &Weights) -> String {
     ThreatFamily::ALL
         .iter()

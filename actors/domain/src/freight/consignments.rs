@@ -34,8 +34,8 @@ pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
     }
 }
 
-/// Returns `document` without the `named` consignments, or `None` if it has no others. Parties and goods of unknown
-/// consignment are retained.
+/// Returns `document` without the `excluded` consignments, or `None` if it has no others. All parties are retained, and
+/// so are goods whose consignment is unknown.
 pub(crate) fn without_consignments(document: &Manifest, named: &BTreeSet<&BillNo>) -> Option<Manifest> {
     let spellings = BTreeSet::from_iter(named.iter().flat_map(|bill| bill.spellings()));
     let is_named =

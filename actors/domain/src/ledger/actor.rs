@@ -1,5 +1,5 @@
-//! Fences and decides actor commands. Only the holder of the current placement may propose a command, and the ledger
-//! validates it.
+//! Validates actor commands and turns them into events. Commands are fenced: only the holder of the current placement
+//! may propose one.
 
 use super::validation::invalid;
 use super::{Decision, Ledger, OUTCOMES_KEPT, SequenceWindow};
@@ -268,8 +268,9 @@ impl Ledger {
         Ok(())
     }
 
-    /// Returns whether a pass on `lane` would skip a required X-ray scan that another enforcing lane can make (P15).
-    /// Always false before cluster version 6, and on an observe-only lane, which must not stop ordinary cargo.
+    /// Returns whether a pass on `lane` would skip a required X-ray scan that another enforcing lane can make
+    /// (invariant P15). Always false before cluster version 6, and on an observe-only lane, which must not stop
+    /// ordinary cargo.
     fn would_bypass_x_ray(&self, lane: &Lane, case: &Inspection) -> bool {
         let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
             return false;

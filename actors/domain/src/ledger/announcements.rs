@@ -642,7 +642,7 @@ pub(super) fn unread_text(findings: &[Finding]) -> impl Iterator<Item = Finding>
         .cloned()
 }
 
-/// Returns a finding if a declaration that will not be stored names another party (P20) or another port.
+/// Returns a finding if a declaration that will not be stored names another party (invariant P20) or another port.
 pub(super) fn unstored_declaration_finding(open: &Inspection, manifest: &PackedManifest) -> Option<Finding> {
     let on_board = Some(Direction::RemainingOnBoard);
     if manifest.routing().direction == on_board && open.routing().direction != on_board {

@@ -48,7 +48,7 @@ fn check_from_entry(from: Option<u64>, log_size: u64) -> Result<Option<EntryNo>,
 }
 
 impl GrpcServices {
-    /// Stores the secret that the command commits to, if any, and then proposes the command.
+    /// Stores the secret whose hash the command contains, if any, and then proposes the command.
     async fn write_webhook(
         &self,
         call: &RpcContext,

@@ -3,7 +3,7 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `lines`, `line`, `repeats` | structured log lines on standard error |
+//! | `logging`, `line`, `repeats` | structured log lines on standard error |
 //! | `recent` | the most recent log lines, for remote support |
 //! | `metric` | metric types and the Prometheus text format |
 //! | `calls` | call latency |

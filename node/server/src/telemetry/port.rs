@@ -65,8 +65,8 @@ struct Counters {
     selections: BTreeMap<&'static str, u64>,
     examinations: BTreeMap<&'static str, u64>,
     open: HashMap<InspectionNo, OpenVisit>,
-    /// Open exercises. Absence from `open` does not identify an exercise, because an examination can be recorded after
-    /// departure.
+    /// Open exercises. Absence from `open_visits` does not identify an exercise, because an examination can be recorded
+    /// after departure.
     exercises: HashSet<InspectionNo>,
     wait_time: HistogramData,
     screening_time: HistogramData,
