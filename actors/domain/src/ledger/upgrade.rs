@@ -117,7 +117,7 @@ impl Ledger {
         self.check_required_version(command.required_version(), finishes_upgrade)
     }
 
-    /// Like `admits`, for content that is opaque to the ledger, such as a model.
+    /// Like `check_command_supported`, for content that is opaque to the ledger, such as a model.
     ///
     /// # Errors
     /// Fails if the upgrade to `version` has not been finished.
@@ -145,7 +145,7 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::VersionNotActive, "", detail))
     }
 
-    /// Activates `version`. `admits` has already checked that every member supports it.
+    /// Activates `version`. `check_command_supported` has already checked that every member supports it.
     pub(super) fn finish_upgrade(&self, version: Version) -> Result<Decision, Refusal> {
         match version.number() {
             // The cluster version never decreases.

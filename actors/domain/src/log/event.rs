@@ -1151,7 +1151,7 @@ events! {
             equipment: EquipmentId,
             /// The review.
             review: EntryNo,
-            /// The reading.
+            /// The submitted verdict and its details.
             reading: ImageReading,
             /// The random number that determined whether a second reading is required.
             lot: u32,

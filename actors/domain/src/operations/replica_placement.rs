@@ -46,7 +46,8 @@ pub fn eligible_nodes(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
 #[doc(hidden)]
 pub use self::eligible_nodes as keepers;
 
-/// Sorts nodes by their rendezvous hash for an inspection, highest first. [`Layout::ranked`] also considers zones.
+/// Sorts nodes by their rendezvous hash for an inspection, highest first. [`Layout::preference_list`] also considers
+/// zones.
 pub fn ranked(inspection: InspectionNo, nodes: &[NodeId]) -> Vec<NodeId> {
     let mut ranked = nodes.to_vec();
     ranked.sort_by_cached_key(|node| Reverse((rendezvous_score(&inspection, *node), *node)));

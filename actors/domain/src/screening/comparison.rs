@@ -1,8 +1,8 @@
 //! Compares a new document with a visit's existing documents. The [policy](crate::policy::Difference) determines the
 //! effect of each difference.
 //!
-//! A *conflict* is a difference between current documents, and is detected regardless of their arrival order (P19). A
-//! *change* is a difference between a document and the [`Baseline`]. Each is reported only once, so repeating a
+//! A *conflict* is a difference between current documents, and is detected regardless of their arrival order (invariant
+//! P19). A *change* is a difference between a document and the [`Baseline`]. Each is reported only once, so repeating a
 //! difference that an officer has accepted does not stop the container again.
 
 mod baseline;
@@ -165,8 +165,8 @@ impl VisitDocuments<'_> {
         dedup_by_kind(found)
     }
 
-    /// Returns the differences in a document that changes no declaration. `version` is the existing declaration with
-    /// the same reference, if any.
+    /// Returns the differences in a document that changes no declaration. `earlier_version` is the existing declaration
+    /// with the same reference, if any.
     pub(crate) fn compare_report(
         &self,
         new: &PackedManifest,

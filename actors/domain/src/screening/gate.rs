@@ -1,4 +1,5 @@
-//! The release gate: the conditions (blockers) that prevent a container from leaving, and who can resolve each (P19).
+//! The release gate: the conditions (blockers) that prevent a container from leaving, and who can resolve each
+//! (invariant P19).
 //!
 //! A new kind of control adds a [`Blocker`] and its condition in `Inspection::is_blocked_by`.
 

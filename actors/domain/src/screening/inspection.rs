@@ -197,7 +197,7 @@ pub struct Inspection {
     pub targeting: Targeting,
     /// The observe-only status and any canary assessment.
     pub rollout: CaseRollout,
-    /// Its arrival, permit, stops and collectors.
+    /// Movement state: the container's arrival, permit to move, agency holds, and the hauliers that picked it up.
     pub visit: Visit,
     /// The scans of installed scanners and repeat passes, in order of recording.
     pub scans: Vec<RecordedScan>,
@@ -295,7 +295,7 @@ impl Inspection {
             .collect()
     }
 
-    /// Calls [`Self::judged_by`] with the rule of cluster versions 1 and 2.
+    /// Calls [`Self::compute_verdict`] with the rule of cluster versions 1 and 2.
     pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, drifting: &[ChartKey]) -> Verdict {
         self.judged_by(FusionRule::UpToFirstStop, policy, evidence, now, drifting)
     }

@@ -79,7 +79,7 @@ pub(crate) fn vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<
 /// Matches a record to a vehicle by licence plate. Returns `None` unless exactly one vehicle has the plate.
 ///
 /// A matching plate doubles the time window. Outside that window the truck may have returned with another container, so
-/// the owner is unknown. A mismatch proves nothing: cameras misread plates, and tractor and trailer have different
+/// the match is `Unknown`. A mismatch proves nothing: cameras misread plates, and tractor and trailer have different
 /// ones.
 pub(crate) fn owner_by_plate(
     at: Timestamp,
@@ -95,7 +95,7 @@ pub(crate) fn owner_by_plate(
     }
 }
 
-/// Returns the owner of each record. `records` has the capture times of one device, in ascending order.
+/// Matches each record to a vehicle. `records` has the capture times of one device, in ascending order.
 pub(crate) fn owners(records: &[Timestamp], vehicles: &[Vehicle<'_>], tolerance: Tolerance) -> Vec<Owner> {
     let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &at)| {
         let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(at, tolerance.window_ms);

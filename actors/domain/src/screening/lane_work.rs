@@ -20,13 +20,13 @@ pub struct LaneWork {
     pub(crate) rescan: Option<(EntryNo, Timestamp)>,
     pub(crate) completion: Option<Arc<Completion>>,
     /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
-    /// (P15).
+    /// (invariant P15).
     pub(crate) needs_ruling: bool,
 }
 
 canonical!(struct LaneWork { advice, rescan, completion, needs_ruling });
 
-/// The result of scoring late evidence or a rescan. The original conclusion is unchanged (P2).
+/// The result of scoring late evidence or a rescan. The original conclusion is unchanged (invariant P2).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Completion {
     /// Positions in [`Inspection::evidence`].

@@ -1,4 +1,5 @@
-//! Phased rollout: a candidate policy runs in shadow, then as a canary, and passes a port's checkpoints before it is activated.
+//! Phased rollout: a candidate policy runs in shadow, then as a canary, and must meet the port's requirements before it
+//! is activated.
 
 mod band;
 mod comparison;
@@ -41,7 +42,8 @@ impl Canary {
         case.pass_complete && self.takes_on_lanes(run, case, case.stage.lane().as_slice())
     }
 
-    /// Like [`Self::takes`], for a container that is ready for its conclusion and was measured on `lanes`. The canary must cover them all.
+    /// Like [`Self::selects`], for a container that is ready for its conclusion and was measured on `lanes`. The canary
+    /// must cover them all.
     pub(crate) fn takes_on_lanes(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
         let is_covered = |lane| self.lanes.is_empty() || self.lanes.contains(lane);
         if lanes.is_empty() || case.is_simulated() || !lanes.iter().all(is_covered) {

@@ -1,4 +1,5 @@
-//! Account confirmation, which determines when an account counts as a separate person for four-eyes approval (P15).
+//! Account confirmation, which determines when an account counts as a separate person for four-eyes approval (invariant
+//! P15).
 //!
 //! An administrator who invites, resets, binds or promotes an account could be the one using it. The account therefore
 //! inherits that administrator's origins (the identities that could have acted under their name) as its *sponsors*,

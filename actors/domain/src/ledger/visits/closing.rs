@@ -117,8 +117,8 @@ impl Ledger {
             false => case.was_seen() || case.suspicion() > Tier::Release,
         };
         let needs_alarm = if case.left_unreleased() {
-            // An exit after a suspicious scan on an observe-only lane raised no alarm, so raise it here (P15). The
-            // lane's mode is not checked, as it may have changed since.
+            // An exit after a suspicious scan on an observe-only lane raised no alarm, so raise it here (invariant
+            // P15). The lane's mode is not checked, as it may have changed since.
             self.is_rule_active(Rule::ObservedExitsAreExpected)
                 && (case.suspicion() > Tier::Release || case.has_suspicious_conclusion())
                 && (is_stopped || self.release_needs_two(&case))

@@ -193,7 +193,7 @@ impl History {
 }
 
 impl Ledger {
-    /// Copies an open inspection's declarations into the history: all of them, or just the one at index `only`.
+    /// Copies an open inspection's declarations into the history: all of them, or just the one at `only_index`.
     pub(in crate::ledger) fn archive_documents(&mut self, no: InspectionNo, end: EndReason, only: Option<u32>) {
         let tracked = self.is_rule_active(Rule::VisitsAreTracked);
         let Some(case) = self

@@ -87,7 +87,7 @@ impl Ledger {
     }
 
     /// Returns the event that revokes an old release if nothing links a new document to this visit. Documents with an
-    /// inbound call are handled by [`Self::classify_journey`].
+    /// inbound call are handled by [`Self::match_announcement_to_visit`].
     pub(super) fn dispute_late_announcement(
         &self,
         open: &Inspection,

@@ -1,4 +1,4 @@
-//! Commands about a container's movements, stops and the end of its visit.
+//! Commands about a container's movements, agency holds and the end of its visit.
 
 use std::sync::Arc;
 
@@ -50,14 +50,14 @@ pub enum VisitCommand {
         /// The stated reason.
         reason: String,
     },
-    /// Places a stop: another agency's hold, or a hold on a bill of lading.
+    /// Places an agency hold (a "stop"): another agency's hold, or a hold on a bill of lading.
     PlaceStop {
         /// Its target and agency.
         key: StopKey,
         /// The commitment to the reason.
         note: Digest,
     },
-    /// Requests that a stop be lifted, or approves a colleague's request.
+    /// Requests that an agency hold be lifted, or approves a colleague's request.
     LiftStop {
         /// Its target and agency.
         key: StopKey,

@@ -230,7 +230,7 @@ impl VisitDocuments<'_> {
             .collect()
     }
 
-    /// Plans and accepted reports, oldest first.
+    /// Returns the plans and accepted reports, oldest first.
     fn observations(&self) -> impl Iterator<Item = &PackedManifest> {
         let plans = self.declarations.iter().filter(|item| is_plan(item));
         let later = self.reported_documents(|kind| kind.is_accepted() && kind != ReportKind::Displaced);

@@ -33,12 +33,12 @@ pub struct Watch {
     pub limit: u32,
     /// The baseline weight of each modality; unlisted modalities are not monitored.
     pub weights: Vec<WeightReference>,
-    /// The baseline of each share of the containers; unlisted shares are not monitored.
+    /// The baseline rate of each outcome category; unlisted categories are not monitored.
     pub shares: Vec<ShareReference>,
     /// The minimum tier of a conclusion that uses a drifting device. Must not be Release.
     pub device_tier: Tier,
-    /// The minimum tier of every conclusion while the declarations or a share are drifting. Release means that only an
-    /// alarm is raised.
+    /// The minimum tier of every conclusion while the manifest weights or a monitored outcome rate drift. `Release`
+    /// means that only an alarm is raised.
     pub port_tier: Tier,
 }
 
@@ -112,10 +112,10 @@ impl FromStr for Share {
     }
 }
 
-/// The baseline of one share of the containers.
+/// The baseline rate of one outcome category.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShareReference {
-    /// The share.
+    /// The outcome category.
     pub share: Share,
     /// Its expected rate, in parts per million.
     pub ppm: u32,
