@@ -1,6 +1,7 @@
 //! Applies document commands: merges a container's plans, manifests and declarations, and handles cancellations.
 //!
-//! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it (P15).
+//! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it
+//! (invariant P15).
 
 use super::announcements::{
     AnnouncementChange, announced_by_another, check_exercise, differing_fields, is_changeable, reference,

@@ -19,7 +19,7 @@ pub struct ExitPreview {
 }
 
 impl Ledger {
-    /// Previews a container's exit. `covers` selects the terminals whose containers the caller may see.
+    /// Previews a container's exit. `is_visible` selects the terminals whose containers the caller may see.
     pub fn preview_exit(&self, equipment: &EquipmentId, covers: &dyn Fn(&TerminalId) -> bool) -> ExitPreview {
         let open = self
             .open_inspection(equipment)

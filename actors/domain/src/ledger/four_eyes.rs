@@ -1,4 +1,4 @@
-//! Checks that the two names in a four-eyes approval belong to different people (P15).
+//! Checks that the two names in a four-eyes approval belong to different people (invariant P15).
 //!
 //! The creator of a login link can use it, and one account can be bound to two names in turn. The ledger therefore
 //! records the *origins* of each login: the link creator or account that could have performed it. Two names with a

@@ -1,4 +1,4 @@
-//! The release freeze of a restored cluster (P23).
+//! The release freeze of a restored cluster (invariant P23).
 //!
 //! Decisions continue during the freeze, so none has to be repeated afterwards. The freeze is an additional blocker in
 //! the release gate. Clients see a cleared container as under review, because 0.4.0 clients act on the stage.
@@ -63,7 +63,7 @@ impl Ledger {
         shown
     }
 
-    /// Applies `shown_stage` to a response, which may have been cached by the former cluster.
+    /// Applies `stage_for_clients` to a response, which may have been cached by the former cluster.
     pub(super) fn shown_outcome(&self, mut outcome: Outcome) -> Outcome {
         if let Outcome::Applied(applied) = &mut outcome
             && let Answer::Announced { stage, .. } | Answer::Amended { stage, .. } = &mut applied.answer

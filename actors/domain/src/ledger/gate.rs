@@ -1,5 +1,5 @@
-//! Enforces the release gate (P19) on rulings, handles emergency overrides, and raises alarms for information that
-//! arrives after a container has left.
+//! Enforces the release gate (invariant P19) on rulings, handles emergency overrides, and raises alarms for information
+//! that arrives after a container has left.
 
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
@@ -24,7 +24,7 @@ impl Ledger {
         blockers
     }
 
-    /// Like `release_gate`, but ignores the freeze.
+    /// Like `release_blockers`, but ignores the freeze.
     pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
         if case.stage == Stage::Released && self.reconciles_reports() && !case.is_simulated() {
             return self.blockers_since_release(case);

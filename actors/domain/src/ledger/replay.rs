@@ -1,5 +1,5 @@
-//! Verifies a decision log by replay (P8): converts each event back to its command, decides it again, and compares the
-//! result.
+//! Verifies a decision log by replay (invariant P8): converts each event back to its command, decides it again, and
+//! compares the result.
 //!
 //! Replay uses the ledger's own decision code, so each entry is checked against the cluster version that was active
 //! when it was written.

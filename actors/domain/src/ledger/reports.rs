@@ -1,5 +1,5 @@
-//! Records and reconciles reports (P22): every report is first stored with its visit, then compared with the visit's
-//! existing data.
+//! Records and reconciles reports (invariant P22): every report is first stored with its visit, then compared with the
+//! visit's existing data.
 //!
 //! This module requires cluster version 5.
 

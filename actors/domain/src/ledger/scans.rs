@@ -1,5 +1,5 @@
-//! Handles scans as standalone records (P22): assigns each to a visit, computes its verdict, and determines its effect
-//! on the container's release.
+//! Handles scans as standalone records (invariant P22): assigns each to a visit, computes its verdict, and determines
+//! its effect on the container's release.
 
 mod candidates;
 mod completion;

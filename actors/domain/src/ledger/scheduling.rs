@@ -57,8 +57,8 @@ impl Ledger {
     /// Returns the commands that a terminal's scheduler should propose. They give each lane at most one new container,
     /// and withdraw advice where a lane can no longer scan the container.
     ///
-    /// `cases` are the terminal's queued containers and ordered rescans. `live` are the lanes that can issue a call-up,
-    /// with their live sensors.
+    /// `cases` are the terminal's queued containers and ordered rescans. `live_lanes` are the lanes that can issue a
+    /// call-up, with their live sensors.
     pub fn plan_lanes(
         &self,
         terminal: &TerminalId,

@@ -51,7 +51,7 @@ pub struct Ledger {
     pub(super) models: OrdMap<Digest, Model>,
     // The latest activation of each policy that was ever active.
     pub(super) activations: OrdMap<Digest, Activation>,
-    // Open inspections only. Closed ones are counted in `closed` and stored in the decision log.
+    // Open inspections only. Closed ones are counted in `closed_count` and stored in the decision log.
     pub(super) cases: Cases,
     pub(super) closed: u64,
     pub(super) personal: OrdMap<InspectionNo, Vec<Party>>,
@@ -152,8 +152,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the active cluster version, or 0 before bootstrap. Use [`holds`](Self::holds) to gate version-dependent
-    /// behaviour.
+    /// Returns the active cluster version, or 0 before bootstrap. Use [`is_rule_active`](Self::is_rule_active) to gate
+    /// version-dependent behaviour.
     pub fn version(&self) -> u32 {
         self.version
     }
@@ -247,8 +247,8 @@ impl Ledger {
 
     /// Returns the open inspections last changed by a command after `cursor`, in command order.
     ///
-    /// Polling with [`number`](Self::number) as the next cursor yields every change except closures. If
-    /// [`inspection`](Self::inspection) no longer returns a previously seen inspection, it is closed permanently.
+    /// Polling with [`last_command_no`](Self::last_command_no) as the next cursor yields every change except closures.
+    /// If [`inspection`](Self::inspection) no longer returns a previously seen inspection, it is closed permanently.
     pub fn changed_since(&self, cursor: CommandNo) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases.changed_since(cursor)
     }

@@ -46,7 +46,7 @@ pub(super) struct TargetingState {
     today: Day,
     earlier_day: Day,
     carried: OrdMap<EquipmentId, CarriedSelection>,
-    /// The keys of `carried`, in the order in which they expire.
+    /// The keys of `carried_selections`, in the order in which they expire.
     withdrawals: Vector<(Timestamp, EquipmentId)>,
     legal_holds: OrdMap<InspectionNo, EntryNo>,
     retention: PrivacyRetention,
@@ -170,7 +170,7 @@ impl Ledger {
         }
     }
 
-    /// Returns an inspection's summary. For a closed inspection, uses the `closed` summary supplied with the command.
+    /// Returns an inspection's summary. For a closed inspection, uses the `closed_summary` supplied with the command.
     fn summary(&self, no: InspectionNo, closed: Option<Summary>) -> Result<Summary, Refusal> {
         match closed.filter(|_| no.0 < self.number.0 && self.cases.get(no).is_none()) {
             Some(summary) => Ok(summary),

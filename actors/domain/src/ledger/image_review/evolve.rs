@@ -122,7 +122,7 @@ impl Ledger {
             }
             _ => {}
         }
-        // Overruling an analyst requires two people (P15).
+        // Overruling an analyst requires two people (invariant P15).
         if let [first, second, senior] = Vec::from_iter(open.review.all_readings())[..]
             && outcome == Some(ImageVerdict::Clear)
         {

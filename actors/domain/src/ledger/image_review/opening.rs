@@ -27,8 +27,8 @@ impl Ledger {
         }
     }
 
-    /// Applies a policy that is being activated to the images of all unreleased containers. Raises an alarm if it
-    /// reviews fewer images than the current policy.
+    /// Applies a policy that is being activated to the images of all unreleased containers. Raises an alarm if its
+    /// image review is weaker than the current policy's, for example because fewer images are read.
     pub(in crate::ledger) fn apply_review_policy(&mut self, spot: LogPosition, policy: Digest, by: &Actor) {
         let new = self
             .policies

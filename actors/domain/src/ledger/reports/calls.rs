@@ -73,7 +73,8 @@ impl Ledger {
         }
     }
 
-    /// Moves or withdraws the containers still expected for a call. Each keeps its holds, draws and controls (P15).
+    /// Moves or withdraws the containers still expected for a call. Each keeps its holds, draws and controls (invariant
+    /// P15).
     pub(super) fn change_call(&mut self, request: &mut RequestContext<'_>, change: &CallChange) -> Outcome {
         let CallChange {
             call,

@@ -158,7 +158,7 @@ impl Ledger {
             })
     }
 
-    /// Applies `permit_under_standing` to a gate report. Also handles gate-ins, which may be reported before the
+    /// Applies `standing_permit_event` to a gate report. Also handles gate-ins, which may be reported before the
     /// matching gate-out.
     pub(super) fn use_standing_permit(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
         self.standing_permits().next()?;

@@ -2,8 +2,8 @@
 //!
 //! Lanes measure and interpret under the active policy. A container selected for the canary is then *assessed*: its
 //! readings are reinterpreted with the candidate's models, which gives the ledger both verdicts. The active policy
-//! still decides if it holds the container as a nuclear threat or finds evidence missing (P7). It also decides if the
-//! container was not assessed.
+//! still decides if it holds the container as a nuclear threat or finds evidence missing (invariant P7). It also
+//! decides if the container was not assessed.
 
 use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -127,7 +127,7 @@ impl Ledger {
 }
 
 /// Validates reinterpreted evidence. A candidate's models may weigh the same readings differently, but must not change
-/// their origin or age, or drop a finding about their authenticity (P7).
+/// their origin or age, or drop a finding about their authenticity (invariant P7).
 fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evidence]) -> Result<(), Refusal> {
     item.check().map_err(|error| invalid("evidence", &error))?;
     let refuse = |detail| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", detail));

@@ -52,7 +52,7 @@ impl Ledger {
     /// Whether the conclusion for a container is only advisory.
     ///
     /// A hold, an unmet release condition or a rescan is binding on any lane, or a driver could evade it by choosing
-    /// the lane (P15). An unread image is not binding, because it can be reviewed later.
+    /// the lane (invariant P15). An unread image is not binding, because it can be reviewed later.
     pub(in crate::ledger) fn is_conclusion_advisory(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;

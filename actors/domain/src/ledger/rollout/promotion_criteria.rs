@@ -1,4 +1,5 @@
-//! Candidate policies, and the promotion criteria ([`Checkpoint`]) that they must meet before deciding any container.
+//! Candidate policies, and the promotion criteria that they must meet before deciding any container. See
+//! [`UnmetCriterion`].
 
 use std::fmt;
 use std::sync::Arc;

@@ -5,7 +5,8 @@
 //! may have lost an alarm, so it blocks the mentioned containers even if its image is clean. As in `nearby_alarms`,
 //! each candidate gets a notice: a scan without evidence, which can never satisfy a selection.
 //!
-//! Assigning the scan removes its notices. If its case ends in any other way, each candidate needs an officer's release (P15).
+//! Assigning the scan removes its notices. If its case ends in any other way, each candidate needs an officer's release
+//! (invariant P15).
 
 use std::sync::Arc;
 

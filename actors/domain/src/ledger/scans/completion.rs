@@ -54,7 +54,7 @@ impl Ledger {
             return refuse(RefusalReason::WrongStage, "inspection", detail);
         } else if case.awaited(self.now).is_some() {
             // A rescan order would discard the pending ruling, and a clean rescan could then release the container
-            // (P15).
+            // (invariant P15).
             let detail = format!("a ruling on {} awaits another officer; decide that first", case.no);
             return refuse(RefusalReason::ControlOutstanding, "inspection", detail);
         }

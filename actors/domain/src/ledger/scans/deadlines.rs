@@ -61,7 +61,8 @@ impl Ledger {
         sensors
     }
 
-    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer (P7).
+    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer
+    /// (invariant P7).
     ///
     /// This is the case after the deadline if each missing sensor is on the lane that scanned the container, or is
     /// down. It is also the case if an officer has referred the container for examination and no open lane can scan it.

@@ -258,7 +258,7 @@ impl Ledger {
             self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
         }
         // Reassignments can raise an alarm. Otherwise a single officer could remove a suspicion, or satisfy any
-        // selection with another container's clean scan (P15).
+        // selection with another container's clean scan (invariant P15).
         let reassigned =
             earlier.filter(|slot| slot.inspection != no && [scan.revision, LOST_REVISION].contains(&slot.revision));
         let (Actor::External { principal, .. }, Some(from)) = (by, reassigned) else {

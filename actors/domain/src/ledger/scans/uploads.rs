@@ -1,5 +1,5 @@
 //! Manually uploaded scans. Anybody could upload a clean image, so a second person must review it and decide the case
-//! (P15).
+//! (invariant P15).
 
 use std::sync::Arc;
 

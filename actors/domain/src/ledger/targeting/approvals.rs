@@ -1,4 +1,4 @@
-//! Validates holds and the actions that need four-eyes approval (P15).
+//! Validates holds and the actions that need four-eyes approval (invariant P15).
 
 use super::{HOLDS_MAX, refuse};
 use crate::base::id::{Digest, InspectionNo, Principal};

@@ -237,7 +237,7 @@ impl Ledger {
         self.targets.holds.remove(equipment);
     }
 
-    /// Raises an alarm if the policy being activated selects fewer containers than before (P15).
+    /// Raises an alarm if the policy being activated selects fewer containers than before (invariant P15).
     pub(in crate::ledger) fn alert_if_coverage_drops(&mut self, spot: LogPosition, policy: Digest, by: &Actor) {
         let Some(new) = self.policies.get(&policy).and_then(|policy| policy.selection.clone()) else {
             return;

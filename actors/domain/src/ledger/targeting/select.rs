@@ -1,5 +1,5 @@
 //! Computes a container's selection: the controls that it needs and the grounds for them. Grounds and controls only
-//! accumulate, so no amendment or later policy can deselect a container (P15).
+//! accumulate, so no amendment or later policy can deselect a container (invariant P15).
 
 use std::sync::Arc;
 
