@@ -38,7 +38,7 @@ const SAFETY_INSTRUCTION: &str = "Do not open the container. Keep people 30 m aw
 pub(super) struct Showcase {
     /// Visits that arrive immediately, with party names filled in.
     early: Vec<Visit>,
-    /// Visits that arrive after `early`. Their scans wait for an image analyst.
+    /// Visits that arrive after `early_arrivals`. Their scans wait for an image analyst.
     for_image_review: Vec<Visit>,
     /// Container number of the early visit that is put on hold.
     held: Option<String>,

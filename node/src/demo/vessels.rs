@@ -158,7 +158,8 @@ pub(super) struct VesselReporter {
 }
 
 impl VesselReporter {
-    /// Spawns the background task. Containers in `early` are reported with the first call, regardless of the plan.
+    /// Spawns the background task. Containers in `early_arrivals` are reported with the first call, regardless of the
+    /// plan.
     pub(super) fn start(port: Arc<Port>, documents: Vec<String>, early: BTreeSet<String>) -> Self {
         let (discharged, mut queue) = mpsc::unbounded_channel::<(Call, String)>();
         tokio::spawn(async move {

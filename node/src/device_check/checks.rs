@@ -220,7 +220,7 @@ fn check_signatures(readings: &[RecordedReading], key: &VerifyingKey) -> Check {
         !verifies(&signed.digest().0, &signed.signature)
     };
     let Some(first) = readings.iter().find(is_invalid) else {
-        return Check::passed("signatures", format!("all of {}", readings.len()));
+        return Check::passed("signatures", format!("all {} are valid", readings.len()));
     };
     let count = readings.iter().filter(is_invalid).count();
     let mut mistakes = signing_mistakes(&first.signed.body).into_iter();
@@ -303,7 +303,7 @@ fn check_pass_reference(start: &pb::StartPass, readings: &[&pb::ReadingBody]) ->
     }
     match readings.iter().find(|body| body.pass != Some(start.pass)) {
         Some(body) if body.pass.is_some() => {
-            let found = format!("a reading is of pass {}, not {}", body.pass(), start.pass);
+            let found = format!("a reading is part of pass {}, not {}", body.pass(), start.pass);
             Check::failed("pass", found, fix)
         }
         Some(_) => {

@@ -55,7 +55,7 @@ const AUDITED_INVARIANTS: [(AuditInvariant, &str); 6] = [
 #[derive(Debug, Default)]
 pub(super) struct LogReader {
     first_entry: u64,
-    /// Each entry's leaf hash, and its mark if it is a probe write.
+    /// Each entry's leaf hash, and its mark (the unique ID of a probe write) if it has one.
     entries: Vec<(Digest, Option<u64>)>,
     /// Whether the node's log ends before the last expected entry.
     truncated: bool,

@@ -78,7 +78,7 @@ impl Members {
         self.status_without(None, predicate).await
     }
 
-    /// Like `status`, but skips the node `excluded`, which may be unresponsive or stale.
+    /// Like `find_status`, but skips the node `excluded`, which may be unresponsive or stale.
     pub(crate) async fn status_without(
         &self,
         excluded: Option<u64>,

@@ -13,7 +13,7 @@
 //! | `gateway` | the faults of a simulated scanner's gateway |
 //! | `guards` | conditions that abort a drill |
 //! | `readiness` | watches the readiness of the nodes |
-//! | `standstill` | measures how long the real lanes are stalled |
+//! | `lane_stalls` | measures how long the real lanes are stalled |
 //! | `recovery` | checks that the cluster has recovered |
 //! | `log` | checks the invariants against the decision log |
 //! | `evaluate` | turns observations into checks and a verdict |

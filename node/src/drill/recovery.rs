@@ -13,7 +13,7 @@ use super::members::Members;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Waits until every node is up and fault-free, has the log through `entry` and has all personal data, and until no
-/// fault alarm raised after `before` is active.
+/// fault alarm raised since `baseline` is active.
 ///
 /// Returns the time elapsed since `since`, or the unmet condition if `time_limit` is exceeded.
 pub(super) async fn wait_for_recovery(
@@ -37,7 +37,7 @@ pub(super) async fn wait_for_recovery(
     }
 }
 
-/// Describes a fault alarm that was raised after `before` and is still active, if there is one.
+/// Describes a fault alarm that was raised since `baseline` and is still active, if there is one.
 async fn active_fault_alarm(members: &Members, before: &AlarmCounts) -> Option<String> {
     let new = new_alarms(members, before).await.into_iter();
     let mut active = new.filter(|alarm| {
@@ -74,7 +74,7 @@ fn is_about_cargo(name: &str) -> bool {
     )
 }
 
-/// Returns the alarms raised or re-raised after `before`, except cargo alarms.
+/// Returns the alarms raised or re-raised since `baseline`, except cargo alarms.
 pub(super) async fn new_alarms(members: &Members, before: &AlarmCounts) -> Vec<v1::Alarm> {
     let current = alarms(members).await.into_iter();
     let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);

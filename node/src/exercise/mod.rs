@@ -118,7 +118,7 @@ struct Exercise {
 enum Decider {
     Officers,
     Engine,
-    /// The simulated officer of a drill.
+    /// Used by drills.
     Simulated(Arc<DrillCoordinator>),
 }
 
