@@ -75,7 +75,7 @@ impl ModelServerArgs {
         Ok(Some(client))
     }
 
-    /// Like `for_models`, with the external algorithms that `policy` references.
+    /// Like `connect_for_models`, with the external algorithms that `policy` references.
     pub(crate) fn for_policy(&self, policy: &Policy) -> Result<Option<Blocking>, Failure> {
         self.for_models(&Vec::from_iter(algorithm::of(policy).map(|algorithm| algorithm.model)))
     }

@@ -262,7 +262,7 @@ pub(super) async fn count_copies(cluster: &Cluster) -> Result<Option<v1::GetRead
     cluster.call_if_supported(&v1::GetReadingCopiesRequest {}).await
 }
 
-/// Like `count_copies`, but returns `None` on any error.
+/// Like `fetch_replica_counts`, but returns `None` on any error.
 pub(super) async fn replication_status(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
     count_copies(cluster).await.ok().flatten()
 }

@@ -29,7 +29,7 @@ pub enum RecoveryCommand {
 Example:
   portcullis recovery show")]
     Show,
-    /// Report containers that the former cluster had stopped. After the freeze, this puts them on hold immediately.
+    /// Report containers that the former cluster had stopped. If the freeze has ended, they go on hold immediately.
     #[command(after_help = "\
 Examples:
   portcullis recovery report MSKU1234565 CSQU3054383

@@ -115,7 +115,7 @@ pub(super) fn report(
     report_with(output, applied, context, extra_fields, message, |_| String::new())
 }
 
-/// Like `report`, but appends `details` to the text output.
+/// Like `print_receipt`, but appends `details` to the text output.
 pub(super) fn report_with(
     output: &mut Output,
     applied: Option<v1::Applied>,

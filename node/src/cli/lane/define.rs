@@ -201,7 +201,7 @@ pub(super) async fn set_device(
             });
         }
     }
-    let message = format!("{device} of {id} has this key");
+    let message = format!("{device} of {id} now uses this key");
     change_device(cluster, output, &spec, &device, options, &message).await
 }
 

@@ -93,7 +93,7 @@ struct TrainedPolicy {
 
 fn train(args: &PolicyLearnArgs) -> Result<TrainedPolicy, Failure> {
     if args.image_model.is_some() && !args.lanes {
-        let message = "only --lanes has images to weigh; outcomes and scenarios hold the weights of an earlier model";
+        let message = "only --lanes has images to score; outcomes and scenarios contain an earlier model's scores";
         return Err(Failure::usage("--image-model", message)
             .next("to train on the port's own scans: portcullis commission --from-cluster --to DIR"));
     }

@@ -8,7 +8,7 @@ use portcullis_domain::id::DeviceId;
 
 use crate::failure::{Exit, Failure};
 
-/// Returns the path of a device's key file. `given` is the file or its directory, and defaults to the demo's key
+/// Returns the path of a device's key file. `key_option` is the file or its directory, and defaults to the demo's key
 /// directory.
 pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
     let directory = match given {
@@ -19,7 +19,7 @@ pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
     directory.join(format!("{device}.key"))
 }
 
-/// Returns `given` if it is a directory, otherwise its parent directory.
+/// Returns `path` if it is a directory, otherwise its parent directory.
 pub(super) fn directory_of(given: &Path) -> &Path {
     match given.parent() {
         _ if given.is_dir() => given,
