@@ -42,7 +42,7 @@ struct Results {
     /// For each projected object: its shape, the weight of evidence, and whether the first reported anomaly overlaps
     /// it.
     threats: Vec<(Shape, i32, bool)>,
-    /// Whether each scan produced a goods mismatch with its true heading; `swapped_heading` is the same for a wrong
+    /// Whether each scan produced a goods mismatch with its true heading. The next field is the same for a wrong
     /// heading.
     true_heading: Vec<bool>,
     swapped_heading: Vec<bool>,

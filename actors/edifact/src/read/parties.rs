@@ -138,8 +138,8 @@ impl PartyCollector<'_> {
         );
     }
 
-    /// Adds the party in a NAD segment. The identifier comes first because it represents the trader. The name is needed
-    /// because most watch lists have only names.
+    /// Adds the party in a NAD segment. The identifier is added first because it identifies the trader. The name is
+    /// needed because most watch lists have only names.
     ///
     /// C080 is the name. C058 holds the name and address with no boundary between them, so all of it is screened as a
     /// name.

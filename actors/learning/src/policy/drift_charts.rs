@@ -22,7 +22,7 @@ use crate::estimate;
 const TARGET_SHIFT: f64 = 0.25;
 /// The relative increase in a rate to detect (provisional value).
 const TARGET_RATE_FACTOR: f64 = 1.5;
-/// The increase to detect in the rate of suspected concealment. The rate is so low that a smaller increase would be
+/// The increase to detect in the rate of suspected shielding. The rate is so low that a smaller increase would be
 /// detected too late (provisional value).
 const CONCEALMENT_RATE_FACTOR: f64 = 2.0;
 /// Sums are clipped to this many robust standard deviations from the median, so that a few threats do not look like
@@ -168,7 +168,7 @@ pub(crate) fn observed<'a>(sample: &Labelled, evidence: &'a [&'a Evidence], verd
     }
 }
 
-/// Returns the mean number of containers between false alarms, across all charts, that `watch` is configured for.
+/// Returns the mean number of containers between false alarms, across all charts, that `baseline` is configured for.
 pub(crate) fn false_alarm_every(watch: &Watch) -> f64 {
     let charts = 2 * watch.weights.len() + watch.shares.len();
     libm::exp(f64::from(watch.limit) / MICRO) / charts.max(1) as f64

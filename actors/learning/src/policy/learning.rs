@@ -162,7 +162,7 @@ fn guarantee(
     try_review_rate(high)
 }
 
-/// Sets the thresholds of every family that is not in `kept`.
+/// Sets the thresholds of every family that is not in `kept_families`.
 pub(super) fn apply_thresholds(policy: &mut Policy, kept: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
     for rule in policy.families.iter_mut().filter(|rule| !kept.contains(&rule.family)) {
         let for_family = |values: &[i32; 6]| values.get(rule.family.index()).copied().unwrap_or(0);

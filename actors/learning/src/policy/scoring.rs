@@ -64,8 +64,8 @@ pub(crate) fn judge(policy: &Policy, sample: &Labelled) -> Verdict {
 }
 
 /// Returns a copy of `policy` with early stopping and rescans disabled, and with unreachable thresholds for every
-/// family not in `kept`. Its verdicts give the full-pass scores and the tier that applies regardless of the thresholds
-/// being tuned.
+/// family not in `kept_families`. Its verdicts give the full-pass scores and the tier that applies regardless of the
+/// thresholds being tuned.
 pub(super) fn with_thresholds_disabled(policy: &Policy, kept: &BTreeSet<ThreatFamily>) -> Policy {
     let mut permissive = policy.clone();
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);

@@ -35,8 +35,8 @@ pub(super) struct Thresholds {
 /// Returns thresholds that send a fraction `exam` of compliant containers to examination, and a further fraction
 /// `review` to review. Holds caused by requirements and findings count against these budgets.
 ///
-/// Families in `kept` are not tuned. Their holds are already included in each sample's `min_tier`, and their entries in
-/// the result must be ignored.
+/// Families in `kept_families` are not tuned. Their holds are already included in each sample's `min_tier`, and their
+/// entries in the result must be ignored.
 pub(super) fn fit_to_budget(
     scored: &[Scored],
     review: f64,

@@ -265,7 +265,7 @@ impl Cargo {
     }
 
     /// Returns the lines for each of the bill's containers. Goods that list no container are assigned to every
-    /// non-empty container.
+    /// non-empty container, or to all containers if all are empty.
     pub(super) fn distribute(
         mut self,
         containers: &BTreeSet<usize>,

@@ -25,7 +25,8 @@ pub(super) struct Screening<'a> {
     /// Caches whether an element name matches the layout's `routine` patterns.
     routine: HashMap<&'a str, bool>,
     pub(super) names: BTreeSet<String>,
-    /// A declaration's routine text. Stored separately because its tariff texts would exceed the per-container limit.
+    /// A declaration's text from elements that the layout lists as `routine`. Stored separately because its tariff
+    /// texts would exceed the per-container limit.
     pub(super) common_screening_texts: BTreeSet<ScreeningText>,
     pub(super) unread_containers: BTreeSet<String>,
 }
@@ -76,7 +77,7 @@ impl<'a> Screening<'a> {
         }
     }
 
-    /// Appends one party. As for NAD segments, the code is added first because it represents the trader.
+    /// Appends one party. The party's code is added first because it identifies the trader, as with NAD segments.
     fn add_party(&mut self, role: PartyRole, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
         fields.node.mark(Usage::Complete);
         let codes = fields.all("code", Usage::Complete);
