@@ -72,8 +72,8 @@ impl InvariantChecker {
         self.check_readiness(world, &statuses);
     }
 
-    /// P18: a node must stop reporting ready if it lacks an entry that another node has applied, or if no quorum of
-    /// voters is running.
+    /// Checks invariant P18: a node must stop reporting ready if it lacks an entry that another node has applied, or if
+    /// no quorum of voters is running.
     fn check_readiness(&mut self, world: &World, statuses: &BTreeMap<u64, Status>) {
         let now = world.now();
         self.no_quorum_since.retain(|id, _| statuses.contains_key(id));

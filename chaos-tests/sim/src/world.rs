@@ -77,9 +77,9 @@ pub(crate) struct World {
     pub(crate) latency: Duration,
     /// The node and error message of each process that failed.
     pub(crate) failed_exits: Vec<(u64, String)>,
-    /// A node is refilling its personal data store.
+    /// Whether a node is restoring its lost personal data store from other nodes.
     pub(crate) refilling: bool,
-    /// Refills that nodes have reported as complete.
+    /// The store repairs that nodes have reported as complete.
     pub(crate) claims: Vec<CompletenessClaim>,
     port: Arc<Mutex<Option<Port>>>,
     stop_port: CancellationToken,

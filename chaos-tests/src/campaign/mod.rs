@@ -93,7 +93,7 @@ pub struct Campaign {
 }
 
 impl Campaign {
-    /// Starts a new cluster in the blueprint's directory, or reopens the existing cluster if `resume` is set.
+    /// Starts a new cluster in the directory given by `spec`, or reopens the existing cluster if `resume` is set.
     ///
     /// # Errors
     /// Fails if the cluster does not serve in time, or if `resume` does not match the directory's contents.

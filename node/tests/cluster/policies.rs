@@ -165,7 +165,7 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
         };
         client(&cluster, 2).try_policy(deadline(request, RPC_TIMEOUT)).await
     };
-    let tried = cluster.call_with_retry("the policy is tried", rpc).await.unwrap();
+    let tried = cluster.call_with_retry("the dry run completes", rpc).await.unwrap();
     assert_eq!(tried.containers, 2);
     assert!(tried.counts.iter().all(|item| item.active() != pb::Tier::Release));
     let released = tried.differences.iter().find(|item| item.inspection == before.number);

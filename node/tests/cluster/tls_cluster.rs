@@ -127,7 +127,7 @@ impl Port {
         Self::prepare_with_short_timeouts().await.bootstrap().await
     }
 
-    /// Like [`Port::launch`], but appends `extra_config` to each node's configuration.
+    /// Like [`TestSeaport::launch`], but appends `extra_config` to each node's configuration.
     pub(crate) async fn launch_with_config(extra_config: &str) -> Self {
         let mut port = Self::prepare().await;
         port.extra_config = extra_config.to_owned();

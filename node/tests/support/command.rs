@@ -42,7 +42,8 @@ pub(crate) fn program() -> Command {
     program_at(Path::new(PROGRAM))
 }
 
-/// Like `program`, for the binary at `path`. Waits for a cluster slot first, because many commands start nodes.
+/// Like `portcullis_process`, for the binary at `path`. Waits for a cluster slot first, because many commands start
+/// nodes.
 pub(crate) fn program_at(path: &Path) -> Command {
     take_cluster_slot();
     let mut command = Command::new(path);

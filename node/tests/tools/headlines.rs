@@ -142,9 +142,9 @@ struct Tally {
     cases: u32,
     /// Cases decided by a score threshold.
     by_score: u32,
-    /// Cases in `by_score` where an image was decisive and contains a hidden object.
+    /// Cases in `decided_by_score` where an image was decisive and contains a hidden object.
     by_image: u32,
-    /// Cases in `by_image` whose first mark overlaps a hidden object.
+    /// Cases in `decided_by_image` whose first mark overlaps a hidden object.
     on_object: u32,
 }
 
