@@ -31,7 +31,6 @@ struct Shared {
     journal: Mutex<WriteJournal>,
     running: watch::Sender<bool>,
     busy_clients: watch::Sender<usize>,
-    /// How many writes were sent.
     sent: watch::Sender<u64>,
     /// The latest send time of any applied write.
     applied: watch::Sender<Option<Instant>>,

@@ -31,7 +31,7 @@ pub(crate) struct SimArgs {
     #[arg(long, conflicts_with_all = ["seed", "mutants"])]
     minutes: Option<u64>,
     /// Replay one seed and print its full result.
-    #[arg(long, conflicts_with = "run_mutation_tests")]
+    #[arg(long, conflicts_with = "mutants")]
     seed: Option<u64>,
     /// Inject only the seed's faults with these numbers.
     #[arg(long, value_delimiter = ',', num_args = 0.., requires = "seed")]

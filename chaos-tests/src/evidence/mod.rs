@@ -106,7 +106,7 @@ pub use self::BoundedMetric as Figure;
 
 impl Evidence {
     /// Waits until the nodes agree on the log size and root, then collects their logs and readings. If they never
-    /// agree, collects the diverging logs for the P6 check to report.
+    /// agree, collects the diverging logs, which the checker of invariant P6 then reports.
     ///
     /// # Errors
     /// Fails if a node does not respond within `timeout`.

@@ -34,8 +34,8 @@ pub struct DecodedLog {
 pub use self::DecodedLog as Record;
 
 impl DecodedLog {
-    /// Decodes the reference log: the longest, with ties going to the log that most nodes have. The P6 check verifies
-    /// that the other logs are prefixes of it.
+    /// Decodes the reference log: the longest, with ties going to the log that most nodes have. Invariant P6 requires
+    /// the other logs to be prefixes of it.
     pub fn of(evidence: &Evidence) -> Self {
         let mut record = Self {
             bytes: evidence.reference_log().to_vec(),

@@ -49,7 +49,7 @@ macro_rules! requests {
                 match self { $(Self::$variant(message) => message.encode_to_vec(),)* }
             }
 
-            /// Sends the request once, and waits at most `limit` plus `GRACE`.
+            /// Sends the request once, and waits at most `limit` plus `DEADLINE_GRACE`.
             pub async fn send(&self, channel: Channel, limit: Duration) -> CallOutcome {
                 match self {
                     $(Self::$variant(message) => {

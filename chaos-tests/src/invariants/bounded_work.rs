@@ -1,4 +1,5 @@
-//! P9: bounded work. No call exceeds its deadline, every refusal has a reason, and no queue exceeds its limit.
+//! Invariant P9: bounded work. No call exceeds its deadline, every refusal has a reason, and no queue exceeds its
+//! limit.
 
 use super::{Evidence, Violations};
 use crate::history::GRACE;

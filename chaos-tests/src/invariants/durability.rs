@@ -1,6 +1,6 @@
-//! P1: durability. An acknowledged command is never lost or changed. It is in every node's log, at the entry named in the
-//! response, and matches the request. The log contains no refused attempt, even if it was retried later, and no request that was
-//! never sent.
+//! Invariant P1: durability. An acknowledged command is never lost or changed. It is in every node's log, at the entry
+//! named in the response, and matches the request. The log contains no refused attempt, even if it was retried later,
+//! and no request that was never sent.
 
 mod targeting;
 mod visits;

@@ -1,5 +1,5 @@
-//! P7: fail closed. A barrier opens only on a committed entry that releases the container, and never while no node has
-//! a quorum. Only released or seized containers leave.
+//! Invariant P7: fail closed. A barrier opens only on a committed entry that releases the container, and never while no
+//! node has a quorum. Only released or seized containers leave.
 //!
 //! No container is released if required evidence is missing, inconclusive, stale or not authentic, or if it was
 //! measured by a drifting device. Nor is it released after a scan whose readings were all forged, replayed, from

@@ -1,5 +1,5 @@
-//! P5: fencing. An actor that lost its placement changes nothing. Every entry of an actor carries the epoch of its live placement
-//! at that point in the log, and a device obeys no barrier order older than one it has seen.
+//! Invariant P5: fencing. An actor that lost its placement changes nothing. Every entry of an actor carries the epoch
+//! of its live placement at that point in the log, and a device obeys no barrier order older than one it has seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 

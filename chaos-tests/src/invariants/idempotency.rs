@@ -1,4 +1,5 @@
-//! P2: idempotency. An inspection has at most one conclusion, and a retried request gets the first response, byte for byte.
+//! Invariant P2: idempotency. An inspection has at most one conclusion, and a retried request gets the first response,
+//! byte for byte.
 
 use std::collections::BTreeMap;
 

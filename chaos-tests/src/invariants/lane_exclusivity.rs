@@ -1,5 +1,5 @@
-//! P4: lane exclusivity. A container is on at most one lane. A lane scans at most one container and has at most one
-//! more assigned to it.
+//! Invariant P4: lane exclusivity. A container is on at most one lane. A lane scans at most one container and has at
+//! most one more assigned to it.
 
 use portcullis_domain::audit::AuditInvariant;
 

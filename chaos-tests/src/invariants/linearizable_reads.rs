@@ -1,5 +1,5 @@
-//! P3: linearizable reads see every write acknowledged before them, and are monotonic. For each container, a single order of
-//! writes and reads explains all responses.
+//! Invariant P3: linearizable reads see every write acknowledged before them, and are monotonic. For each container, a
+//! single order of writes and reads explains all responses.
 
 use portcullis_proto::v1 as pb;
 use prost::Message as _;

@@ -1,4 +1,5 @@
-//! P10: liveness. After faults end, the cluster recovers without an operator, and every open inspection is concluded.
+//! Invariant P10: liveness. After faults end, the cluster recovers without an operator, and every open inspection is
+//! concluded.
 
 use std::time::Duration;
 

@@ -101,7 +101,7 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
     results.into_iter().flat_map(|results| results.violations).collect()
 }
 
-/// Checks only P13: the readings of every conclusion are still stored.
+/// Checks only invariant P13: the readings of every conclusion are still stored.
 pub fn readings_kept(evidence: &Evidence) -> Vec<Violation> {
     reading_retention::check(evidence, &DecodedLog::of(evidence)).violations
 }

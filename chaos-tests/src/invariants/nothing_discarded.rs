@@ -1,5 +1,6 @@
-//! P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's alarms. Its
-//! effect on the release is checked by P19 (release gate). A scan whose files were lost may be recorded again.
+//! Invariant P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's
+//! alarms. Invariant P19 (release gate) covers its effect on the release. A scan whose files were lost may be recorded
+//! again.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! P13: the raw readings behind every conclusion survive the loss of any node for their retention period. At the end, after the
-//! nodes have had time to re-replicate, every reading that the log references and has not deleted is intact on two nodes, or on
-//! the only node. Archived readings can be retrieved from the archive.
+//! Invariant P13: the raw readings behind every conclusion survive the loss of any node for their retention period. At
+//! the end, after the nodes have had time to re-replicate, every reading that the log references and has not deleted is
+//! intact on two nodes, or on the only node. Archived readings can be retrieved from the archive.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! P19: a container is released only if all its release conditions are met. The domain's audit checks this from the
-//! leaves. This module also checks that exports wait for their gate-in, and uses the replayed ledger to find releases
-//! that a later command should have revoked.
+//! Invariant P19: a container is released only if all its release conditions are met. The domain's audit checks this
+//! from the leaves. This module also checks that exports wait for their gate-in, and uses the replayed ledger to find
+//! releases that a later command should have revoked.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,6 @@
-//! P6: all replicas hold the same log: the same size, the same leaves, and at each size the same RFC 6962 Merkle root, recomputed
-//! here from the leaves with a frontier. The roots that nodes report and the streams that watchers saw are checked against it.
+//! Invariant P6: all replicas hold the same log: the same size, the same leaves, and at each size the same RFC 6962
+//! Merkle root, recomputed here from the leaves with a frontier. The roots that nodes report and the streams that
+//! watchers saw are checked against that log.
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::merkle::{Frontier, leaf_hash};

@@ -1,5 +1,5 @@
-//! P8: reproducibility. Every decision can be recomputed from the log alone, bit for bit: a conclusion from its
-//! evidence and policy, and a selection from its inputs. Every leaf round-trips to the same bytes. Log time, which
+//! Invariant P8: reproducibility. Every decision can be recomputed from the log alone, bit for bit: a conclusion from
+//! its evidence and policy, and a selection from its inputs. Every leaf round-trips to the same bytes. Log time, which
 //! determines ages, is monotonic, unless a skewed clock had put it far ahead.
 
 use portcullis_domain::codec::to_bytes;

@@ -1,5 +1,5 @@
-//! P15: no single person can deselect a container, repeat its random draw or lift its hold. The domain's audit checks
-//! this from the leaves.
+//! Invariant P15: no single person can deselect a container, repeat its random draw or lift its hold. The domain's
+//! audit checks this from the leaves.
 
 use portcullis_domain::audit::AuditInvariant;
 

@@ -18,7 +18,7 @@ pub enum Part {
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[allow(missing_docs, reason = "`about` describes each variant")]
+#[allow(missing_docs, reason = "`description` explains each variant")]
 pub enum Fault {
     KillLeader,
     KillFollower,

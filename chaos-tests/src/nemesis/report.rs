@@ -233,7 +233,7 @@ impl Report {
             "applied",
             "refused",
             "unknown",
-            "again p50 ms",
+            "recovery p50 ms",
             "max ms",
         ]);
         for row in &self.faults {

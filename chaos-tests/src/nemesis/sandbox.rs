@@ -17,7 +17,6 @@ use tokio::sync::oneshot;
 
 use crate::disk;
 
-/// Prefix of working directory names.
 const PREFIX: &str = "portcullis-nemesis";
 /// Time allowed for the sandbox to shut down gracefully.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(40);

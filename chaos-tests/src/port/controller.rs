@@ -23,7 +23,7 @@ pub(super) struct Truck {
 
 struct CalledTruck {
     equipment: EquipmentId,
-    /// If set, the truck arrives only after the port becomes calm or the lane calls it again.
+    /// If set, the truck arrives only after the workload starts winding down or the lane calls it again.
     is_no_show: bool,
     drive: AbortOnDropHandle<()>,
 }

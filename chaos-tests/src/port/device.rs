@@ -109,7 +109,7 @@ impl Device {
         let Some((mut node, channel)) = self.shared.nodes.any(&mut client.rng) else {
             return;
         };
-        // Every other attachment asks for the lane's home node instead of a relay.
+        // Every other attachment insists on the node that runs the lane (its home node), instead of accepting a relay.
         let home_only = count % 2 == 0;
         let mut result = self.attach(channel, boot, home_only).await;
         if let Err(status) = &result

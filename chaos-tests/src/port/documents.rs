@@ -1,4 +1,5 @@
-//! Generates a selective port's documents: vessel calls and shared bills. Six in ten containers get a flaw.
+//! Generates the documents used with the `selective` option: vessel calls and shared bills of lading. Six in ten
+//! containers get a flaw.
 
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;

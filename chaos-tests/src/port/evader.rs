@@ -15,7 +15,7 @@ use crate::write::CallOutcome;
 
 const SOURCE: &str = "tos-evader";
 
-/// Attempts evasions until the port is calm.
+/// Attempts evasions until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     use pb::Stage::{Held, Profiled, Queued, Released, UnderReview};
     let shared = client.shared.clone();

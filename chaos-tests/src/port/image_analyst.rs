@@ -10,7 +10,7 @@ use crate::write::CallOutcome;
 
 const SOURCE: &str = "reading-room";
 
-/// Reviews images until the port is calm. Occasionally tries to skip an image, or goes off duty with one still
+/// Reviews images until the workload winds down. Occasionally tries to skip an image, or goes off duty with one still
 /// allocated.
 pub(super) async fn run(mut client: Client) {
     let name = client.name.to_string();
@@ -43,7 +43,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Arbitrates until the port is calm.
+/// Arbitrates until the workload winds down.
 pub(super) async fn arbitrate(mut client: Client) {
     while !client.shared.is_calm() {
         client.pause(client.shared.options.pause * 2).await;

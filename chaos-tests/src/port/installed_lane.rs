@@ -21,7 +21,7 @@ const WEIGHBRIDGE: &str = "installed-weighbridge";
 /// The port time between two convoys.
 const CONVOY_GAP_MS: u64 = 3 * 60 * 1000;
 
-/// Submits records until the port is calm. `origin` is the instant at which port time equalled real time.
+/// Submits records until the workload winds down. `origin` is the instant at which port time equalled real time.
 pub(super) async fn run(mut client: Client, origin: Timestamp) {
     let shared = client.shared.clone();
     for number in (0_u64..).take_while(|_| !shared.is_calm()) {

@@ -63,7 +63,7 @@ use crate::write::CallOutcome;
 const TERMINALS: u32 = 2;
 /// A second reading of an image needs a second analyst.
 const IMAGE_ANALYSTS: u32 = 2;
-/// Rate of nuclear threats in a selective port. High enough for a short run to see radiation alarms.
+/// Rate of nuclear threats with the `selective` option. High enough for a short run to see radiation alarms.
 const NUCLEAR_PERMILLE: u32 = 100;
 
 /// The port workload. Dropping it aborts all clients.
@@ -227,7 +227,7 @@ impl Port {
         cases
     }
 
-    /// Returns true if no inspection is open and no announcement is in flight. Once true for a calm port, it stays
+    /// Returns true if no inspection is open and no announcement is in flight. Once true after `wind_down`, it stays
     /// true.
     pub fn is_settled(&self) -> bool {
         self.shared.in_flight_announcements() == 0 && self.open().is_empty()

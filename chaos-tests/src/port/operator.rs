@@ -21,7 +21,7 @@ struct OutOfService {
     drained: BTreeSet<u64>,
 }
 
-/// Performs random operations until aborted. Once the port is calm, only returns lanes and nodes to service.
+/// Performs random operations until aborted. Once the workload winds down, only returns lanes and nodes to service.
 pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
     let mut out_of_service = OutOfService::default();
     if client.shared.options.archive {

@@ -37,7 +37,7 @@ pub struct PortOptions {
     pub selective: bool,
     /// Adds a watch list. Requires `selective`.
     pub watch_list: bool,
-    /// Makes a selective port's scanner deliver images, and adds analysts to review them.
+    /// Makes the installed scanner deliver images, and adds analysts to review them. Requires `selective`.
     pub image_review: bool,
     /// The analyst runs candidate policies in shadow and as canaries.
     pub rollouts: bool,

@@ -13,7 +13,7 @@ use crate::write::CallOutcome;
 /// With more rules than this, the oldest is retired.
 const MAX_RULES: usize = 2;
 
-/// Writes rules until the port is calm.
+/// Writes rules until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let mut rules = VecDeque::new();
     for number in 0_u32.. {

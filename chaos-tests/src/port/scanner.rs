@@ -16,7 +16,7 @@ const NAME: &str = "scanner";
 /// Earlier than every departure, so that a late record is matched to its ended visit.
 const CAPTURED_AT_MS: u64 = 100_000_000_000;
 
-/// Submits scans, some of them with a vendor's alarm, until the port is calm.
+/// Submits scans, some of them with a vendor's alarm, until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let (shared, mut is_registered) = (client.shared.clone(), false);
     let (pauses, alarm_every) = if shared.options.image_review { (1, 8) } else { (6, 2) };

@@ -155,7 +155,6 @@ impl Shared {
         *self.calm.borrow()
     }
 
-    /// Waits until `is_calm` is true.
     pub(super) async fn wait_until_calm(&self) {
         // Cannot fail, because `self` owns the sender.
         let _ = self.calm.subscribe().wait_for(|calm| *calm).await;

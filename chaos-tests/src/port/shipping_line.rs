@@ -17,7 +17,7 @@ const MAX_ATTEMPTS: u32 = 20;
 const TRAFFIC_SHARE: f64 = 0.15;
 const MEAN_BATCH_SIZE: f64 = 4.0;
 
-/// Sends batches until the port is calm.
+/// Sends batches until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     for batch in 0_u64.. {

@@ -16,7 +16,7 @@ const COLLEAGUE: &str = "ben";
 /// With more holds than this, the oldest is lifted.
 const MAX_HOLDS: usize = 2;
 
-/// Performs random actions until the port is calm.
+/// Performs random actions until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let mut holds = Vec::new();
     loop {

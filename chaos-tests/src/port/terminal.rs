@@ -24,7 +24,7 @@ const MAX_PAST_REQUESTS: usize = 64;
 /// Number of announcements between chances to resend an old request.
 const LATE_RESEND_PERIOD: u64 = 12;
 
-/// Announces this terminal's share of the planned visits, cycling through them until the port is calm.
+/// Announces this terminal's share of the planned visits, cycling through them until the workload winds down.
 pub(super) async fn run(mut client: Client, number: u32, terminal_count: u32) {
     let shared = client.shared.clone();
     if !shared

@@ -1,5 +1,5 @@
-//! Simulates yard events in a selective port: arrivals, finds, NQR checks, unreleased exits, moves under a permit,
-//! closures and later voyages.
+//! Simulates the yard events of the `selective` option: arrivals, finds, NQR checks, unreleased exits, moves under a
+//! permit, closures and later voyages.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
@@ -18,7 +18,7 @@ const SOURCE: &str = "yard";
 /// A scanner site without lanes.
 const SITE: &str = "SITE";
 
-/// Runs until the port is calm. Actions are taken round-robin, so that even a short run covers all of them.
+/// Runs until the workload winds down. Actions are taken round-robin, so that even a short run covers all of them.
 pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     for turn in 0_u64.. {
@@ -40,12 +40,13 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Reports the gate-in of exports, without which they would never be selected. Keeps running after the port is calm.
+/// Reports the gate-in of exports, without which they would never be selected. Keeps running while the workload winds
+/// down.
 pub(super) async fn admit_exports(mut client: Client) {
     let shared = client.shared.clone();
     loop {
         client.pause(shared.options.pause * 2).await;
-        // `inspections_at` returns only one page, so a long review queue could hide the waiting exports.
+        // `list_inspections` returns only one page, so a long review queue could hide the waiting exports.
         let stages: &[_] = match shared.is_calm() {
             true => &[Profiled],
             false => &[Profiled, Queued, Released, UnderReview],

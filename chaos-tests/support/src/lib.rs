@@ -1,7 +1,7 @@
 //! Test helpers for all crates. This is a dev-dependency that uses only `std`.
 //!
-//! Use `Missing` to report a skipped test, `take_cluster_slot` to limit concurrent test clusters, `outside_xz` to load
-//! external test data, and `ReferencePage` to check generated documentation.
+//! Use `Missing` to report a skipped test, `take_cluster_slot` to limit concurrent test clusters, `read_external_xz` to
+//! load external test data, and `ReferencePage` to check generated documentation.
 //!
 //! The environment variables here have no `PORTCULLIS_` prefix, because nodes inherit them and reject unknown variables
 //! with that prefix.
