@@ -116,7 +116,8 @@ pub enum TableError {
 }
 
 impl TableError {
-    /// Creates a `Length` error. Set `split_number` if a decimal comma may have been mistaken for a column separator.
+    /// Creates a `Length` error. Set `suspect_decimal_comma` if a decimal comma may have been mistaken for a column
+    /// separator.
     pub(crate) fn length(line: u64, found: usize, expected: usize, split_number: bool) -> Self {
         let hint = match split_number {
             true => "numbers with a decimal comma need semicolons between the columns, or quotes",

@@ -121,7 +121,7 @@ pub fn reading(lane: LaneId, modality: Modality, sequence: u64) -> ReadingRange 
     }
 }
 
-/// Builds the conclusion that the fusion shard would propose under `policy`.
+/// Builds the conclusion that the fusion shard would propose under the policy with this digest.
 pub fn conclusion(ledger: &Ledger, case: &Inspection, policy: Digest) -> ActorBody {
     let rules = ledger.policy_of(&policy).expect("the ledger has this policy");
     let case = case.as_judged_by(policy);

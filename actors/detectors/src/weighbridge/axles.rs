@@ -152,7 +152,7 @@ pub(super) struct ChassisGeometry {
     wheelbase_m: f64,
     /// Share of an even load that the trailer's axles carry.
     even_share: f64,
-    /// Standard deviation of `even_share` between chassis.
+    /// Standard deviation of `trailer_share` between chassis.
     even_sigma: f64,
 }
 

@@ -337,7 +337,7 @@ impl Draft {
         (codes, numbers)
     }
 
-    /// Accumulates a row's goods and masses. If `continues` is set, a description on its own extends the previous
+    /// Accumulates a row's goods and masses. If `is_continuation` is set, a description on its own extends the previous
     /// item's.
     fn add_goods(&mut self, fields: &[Field<'_>], continues: bool, notation: Notation) -> Result<(), ListError> {
         let first = |column| fields_in(fields, column).next();

@@ -22,7 +22,6 @@ pub(super) struct Header {
     pub(super) line: u64,
     /// The name and meaning of each column.
     pub(super) columns: Vec<(String, ColumnMeaning)>,
-    /// Index of the container column.
     pub(super) container: usize,
 }
 

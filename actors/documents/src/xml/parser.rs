@@ -20,7 +20,7 @@ pub(super) struct Parser<'a> {
     scope: Vec<(usize, &'a str, Cow<'a, str>)>,
     /// The first root element and its namespace.
     pub(super) root: Option<(Element<'a>, Option<String>)>,
-    /// Whether concatenated documents are accepted. Roots after the first are collected in `further`.
+    /// Whether concatenated documents are accepted. Roots after the first are collected in `extra_roots`.
     joined: bool,
     pub(super) further: Vec<Element<'a>>,
     namespace: Option<String>,

@@ -30,7 +30,7 @@ pub(super) struct SheetState<'a> {
     pub(super) previous_cells: Vec<&'a str>,
     pub(super) last_entry: Option<(usize, Option<u64>)>,
     pub(super) entries: BTreeSet<usize>,
-    /// Entries to which the current `title` has been applied.
+    /// Entries to which the current `title_fields` have been applied.
     pub(super) entries_with_title: BTreeSet<usize>,
     /// Caches whether a merged range covers several containers, keyed by column and first line.
     pub(super) shared_ranges: BTreeMap<(usize, u64), bool>,
@@ -38,7 +38,8 @@ pub(super) struct SheetState<'a> {
     pub(super) row_container_count: usize,
     pub(super) row_entries: Vec<usize>,
     pub(super) stray_references: StrayReferences<'a>,
-    /// Entries since the last total row. `totalled` holds the earlier entries that no total has flagged for review.
+    /// Entries since the last total row. `entries_before_total` holds the earlier ones that no total has flagged for
+    /// review.
     pub(super) untotalled: Vec<usize>,
     pub(super) totalled: Vec<usize>,
 }
