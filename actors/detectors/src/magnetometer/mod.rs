@@ -55,7 +55,7 @@ const MIN_CLEAR_COVERAGE: f64 = 0.95;
 /// Below this fraction, the result is `Shielded` and has zero weights.
 const MIN_USABLE_COVERAGE: f64 = 0.5;
 
-/// The probability of a dipole at each of [`SCALES`]. The remainder is the probability of no dipole.
+/// The probability of a dipole at each of [`MOMENT_SCALES`]. The remainder is the probability of no dipole.
 type ScalePrior = [f64; SCALES.len()];
 
 /// Declared goods with negligible iron.

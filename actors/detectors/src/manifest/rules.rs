@@ -45,7 +45,7 @@ const CHAPTERS: [(&str, ThreatFamily, i32, &str); 4] = [
     ("44", ThreatFamily::Narcotics, 500, "wood, a common cover load"),
 ];
 
-/// Like `CHAPTERS`, for commodity headings (first four digits).
+/// Like `CHAPTER_RULES`, for commodity headings (first four digits).
 const HEADINGS: [(&str, ThreatFamily, i32, &str); 3] = [
     ("2844", ThreatFamily::Nuclear, 3_000, "radioactive material is declared"),
     ("2845", ThreatFamily::Nuclear, 1_000, "isotopes are declared"),

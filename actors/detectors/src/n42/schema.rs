@@ -266,7 +266,7 @@ static CURVE_2006: Scope = strict(&[
 static POINT_2006: Scope = strict(&[(&["X"], One(&VALUE)), (&["Y"], One(&VALUE))]);
 static DEVIATIONS_2006: Scope = strict(&[(&["Deviation"], Each(&VALUE))]);
 
-/// Reports the elements of `records` that the parser for `form` does not use.
+/// Reports the elements of `records` that the parser for `edition` does not use.
 pub(super) fn report_unused(form: Form, records: &[&Element<'_>], notes: &mut Notes) {
     let mut audit = Audit {
         form,

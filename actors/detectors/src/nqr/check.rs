@@ -45,7 +45,7 @@ pub enum Detection {
         /// The detection statistic. In pure noise it is exponentially distributed with mean 1.
         score: f64,
     },
-    /// A line's frequency window was searched and contained no signal.
+    /// At least 90 % of a line's frequency window was searched, and it contained no signal.
     NotFound {
         /// The mass detectable with 90 % probability, in kilograms, based on the coil's calibration.
         limit_kg: f64,

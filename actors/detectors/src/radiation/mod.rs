@@ -139,8 +139,8 @@ impl SampleCounts {
 
 impl RadiationInterpreter {
     /// Starts a pass with only a total background rate and no declared goods. If `background` is `None`, it is
-    /// estimated from the ends of the pass, which adds uncertainty and a finding. `planned` is the expected number of
-    /// samples, not a limit.
+    /// estimated from the ends of the pass, which adds uncertainty and a finding. `planned_samples` is the expected
+    /// number of samples, not a limit.
     pub fn new(background: Option<Background>, planned: usize) -> Self {
         let measured = background.filter(|background| background.origin == Origin::Measured);
         Self {

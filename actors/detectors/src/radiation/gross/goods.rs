@@ -27,7 +27,7 @@ const PANEL_SYSTEMATIC: f64 = 0.05;
 /// Declared goods that are known for natural radioactivity.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NaturalGoods {
-    /// HS heading of the item with the highest expected emission. `known_for` describes its radioactivity.
+    /// HS heading of the item with the highest expected emission. `radioactivity` describes why it radiates.
     heading: &'static str,
     known_for: &'static str,
     /// Maximum count rate that the goods add, as a multiple of the empty-lane background.

@@ -15,7 +15,7 @@ use super::slices::Slice;
 
 const POTASSIUM_KEV: f64 = 1_460.82;
 const LANTHANUM_KEV: f64 = 1_435.8;
-/// Minimum width of that line in a lanthanum bromide detector.
+/// If no detector type is declared, a potassium line wider than this may come from a lanthanum bromide detector.
 const LANTHANUM_FWHM_KEV: f64 = 25.0;
 /// Maximum relative deviation from the nominal gain that is searched.
 const GAIN_SEARCH_RANGE: f64 = 0.07;
