@@ -32,8 +32,8 @@ fn sample(gamma: u64, neutron: Option<u64>) -> RadiationSample {
     }
 }
 
-/// Simulates a pass in which the vehicle reduces the background by the fraction `suppression`. In the middle quarter, a
-/// source adds `gamma` and `neutron` counts per second.
+/// Simulates a pass in which the vehicle reduces the background by the fraction `suppression`, except at both ends. In
+/// the middle quarter, a source adds `gamma` and `neutron` counts per second.
 fn pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -> Vec<RadiationSample> {
     let mut noise = Noise(seed);
     (0..samples)

@@ -182,7 +182,7 @@ impl Grid {
         self.cell(column, row).map(|cell| f64::from(cell.areal[energy]))
     }
 
-    /// Like `areal`, but in the frame of `body`. `row` may be below the floor.
+    /// Like `areal_mass`, but in the frame of `body`. `row` may be below the floor.
     pub(super) fn areal_in_body(&self, body: &ContainerBody, column: usize, row: usize) -> Option<f32> {
         sample(&self.raster, body.frame, column, row).map(|cell| cell.areal[0])
     }

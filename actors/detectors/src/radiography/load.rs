@@ -26,7 +26,7 @@ const INSULATED_SIGMA: f64 = 1.2;
 /// members. The standard deviation covers variation in the sheet, and members of 3 to 4.5 mm.
 const ROOF_AND_FLOOR: f64 = 5.9;
 const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
-/// Like `ROOF_AND_FLOOR`, with insulation.
+/// Like `ROOF_AND_FLOOR_MASS`, with insulation.
 const INSULATED_ROOF_AND_FLOOR: f64 = 7.4;
 /// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed. Lengths
 /// are corrected beyond `LENGTH_TOLERANCE`, which covers doors and rounding to cells.

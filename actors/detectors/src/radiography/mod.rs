@@ -11,8 +11,8 @@
 //! - **Anomalies.** A region that differs from its surroundings (`anomaly`) more than the declared goods explain
 //!   (`goods`) is evidence of both narcotics and explosives, since an image cannot distinguish organic materials. It
 //!   also indicates weapons if it is dense, and nuclear material if it is thick enough to be a shield.
-//! - **Silhouettes** with the size and thickness of a body (`body`) are evidence of people, in free space or among
-//!   goods.
+//! - **Silhouettes** with the size and thickness of a body (`silhouette`) are evidence of people, in free space or
+//!   among goods.
 //! - **A slab in a reefer's air duct** (`assess/duct`) is evidence of narcotics.
 //! - **Vendor threat recognition** (`report`) uses the same image, so its errors are correlated with ours. The higher
 //!   of the two weights is used, rather than their sum.

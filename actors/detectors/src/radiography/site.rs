@@ -35,7 +35,7 @@ pub struct Line {
 }
 
 impl Line {
-    /// Creates a line from its slope and offset.
+    /// Creates a linear map from its slope and offset.
     pub fn new(slope: f64, offset: f64) -> Self {
         let [slope, offset] = [slope, offset].map(super::features::thousandths);
         Self { slope, offset }
@@ -147,8 +147,8 @@ impl SiteParts {
         check_count("reference scans", references, REFERENCES_MAX)
     }
 
-    /// Returns the natural-log likelihood ratio of a hidden object. `fit` is the share of such objects that would
-    /// resemble the one scored.
+    /// Returns the natural-log likelihood ratio of a hidden object. `plausibility` is the fraction of such objects that
+    /// would resemble the scored object.
     pub(super) fn log_ratio(&self, score: f64, fit: f64) -> f64 {
         let visible_share = f64::from(self.shown) / 1_000.0;
         libm::log(1.0 - visible_share + visible_share * fit * self.calibration.ratio(score, f64::from(self.ratio_max)))

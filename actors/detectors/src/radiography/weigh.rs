@@ -91,7 +91,7 @@ impl ScoreModel {
 /// as tyres) and all scores are scaled down in proportion. Higher scores indicate many real objects and cause no
 /// further reduction.
 const CLUTTER: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
-/// Start of the `CLUTTER` range for a load in an 8-bit image, where scores are lower.
+/// Start of the `CLUTTER_RULE` range for a load in an 8-bit image, where scores are lower.
 const CLUTTER_START_8_BIT: f64 = 1.4;
 /// Minimum likelihood ratio for marking an anomaly in (raw, 8-bit) images. Ratios are overstated in the latter.
 const MIN_RATIO_TO_MARK: (f64, f64) = (2.2, 5.0);

@@ -64,7 +64,7 @@ pub struct ModelParts {
     pub prices: Vec<PriceTable>,
     /// The features that the trees split on.
     pub features: Vec<Feature>,
-    /// Odds of fraud in the whole training set, in milli-decibans. A higher score is evidence of fraud.
+    /// Odds of fraud in the whole training set, in milli-decibans. A score above this prior is evidence of fraud.
     pub prior: i32,
     /// Base score, in milli-decibans of odds.
     pub bias: i32,

@@ -7,7 +7,7 @@
 //! interferent of similar mobility. The weight depends on how closely the mobility matches. Once a peak is significant,
 //! its height adds nothing.
 //!
-//! The probabilities in `weigh` are assumptions: we know of no published measurements for container swabs.
+//! The probabilities in `likelihood` are assumptions: we know of no published measurements for container swabs.
 //!
 //! # Data quality
 //! A spectrum without a calibrant is unusable, because its drift times cannot be scaled. A peak is discounted if the

@@ -32,7 +32,7 @@ impl NuclideClass {
         }
     }
 
-    /// Returns whether the class is benign: background, natural or medical.
+    /// Returns whether the class is a benign explanation for a gamma alarm: background, natural or medical.
     pub fn is_harmless(self) -> bool {
         matches!(self, Self::Background | Self::Norm | Self::Medical)
     }

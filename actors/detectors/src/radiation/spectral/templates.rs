@@ -56,7 +56,8 @@ pub enum Shielding {
 }
 
 impl Shielding {
-    /// The basic shieldings. Despite its name, this omits [`Shielding::FURTHER`]. Templates are built for both sets.
+    /// The shieldings without thin steel or lead. Templates are built for these and for
+    /// [`Shielding::THIN_STEEL_AND_LEAD`].
     pub const ALL: [Self; 5] = [Self::None, Self::Light, Self::Steel, Self::Heavy, Self::Peaks];
     /// The thin steel and lead shieldings.
     pub const FURTHER: [Self; 5] = [Self::Wall, Self::Plate, Self::Lead, Self::Holder, Self::Cask];
@@ -127,7 +128,7 @@ pub struct Templates {
     /// The non-zero bin range of each shape, indexed like [`Templates::shape`].
     supports: Vec<Range<usize>>,
     peaks: Vec<Peaks>,
-    /// The prior penalty of each template. See `rarity`.
+    /// The prior penalty of each template. See `rarity_penalty`.
     rarities: Vec<f64>,
 }
 

@@ -17,8 +17,8 @@ const FITTINGS_MM: (f64, f64) = (90.0, 240.0);
 const MAX_ASPECT_RATIO: f32 = 2.5;
 /// A region is a free-standing package if the surrounding mass is below this fraction of its contrast.
 const FREE_STANDING_RATIO: f32 = 0.25;
-/// Up to this many peaks are outlined, trying each fraction of the peak height in `LEVELS` in turn. Higher levels
-/// separate touching objects.
+/// Up to this many peaks are outlined, trying each fraction of the peak height in `OUTLINE_LEVELS` in turn. Higher
+/// levels separate touching objects.
 const PEAKS_MAX: usize = 32;
 const LEVELS: [f32; 3] = [0.5, 0.75, 0.87];
 /// Distances from an outline to the comparison ring, and to the edge of the area used to estimate clutter.

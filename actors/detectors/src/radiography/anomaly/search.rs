@@ -21,8 +21,8 @@ pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
     (420.0, 780.0),
     (780.0, 900.0),
 ];
-/// The number of leading entries in `SIZES_MM` that count as small. Small windows are far more numerous, so their best
-/// score is higher by chance. `LARGE_WINDOW_BOOST` compensates for this.
+/// The number of leading entries in `WINDOW_SIZES_MM` that count as small. Small windows are far more numerous, so
+/// their best score is higher by chance. `LARGE_WINDOW_BOOST` compensates for this.
 const SMALL_SIZES: usize = 3;
 const LARGE_WINDOW_BOOST: f32 = 1.2;
 /// The gap between a window and its surrounding strips, which allows for soft edges. The strips are `SURROUND_CELLS`
@@ -163,7 +163,7 @@ struct WindowSearch<'a> {
     residual: IntegralImage,
     texture: Texture,
     irregularity: f32,
-    /// Masks of the columns (`on_ends`) and rows (`on_rails`) where the frame may appear.
+    /// Masks of the columns (`end_mask`) and rows (`rail_mask`) where the frame may appear.
     on_ends: Band,
     on_rails: Band,
 }
@@ -348,7 +348,7 @@ pub(super) fn size_factor(size: usize) -> f32 {
     if size < SMALL_SIZES { 1.0 } else { LARGE_WINDOW_BOOST }
 }
 
-/// Adds independent errors in quadrature.
+/// Combines independent errors.
 #[inline(always)]
 fn norm(a: f32, b: f32, c: f32) -> f32 {
     (a * a + b * b + c * c).sqrt()

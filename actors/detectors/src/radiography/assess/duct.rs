@@ -30,8 +30,8 @@ const FAN: (f32, f32) = (0.72, 0.58);
 const BULKHEAD: (f32, f32) = (0.88, 1.3);
 /// A row contains cargo if it exceeds this mass throughout this depth range.
 const CARGO_TEST: (f32, Range<f32>) = (0.8, 1.2..1.33);
-/// A height and a mass. In rows nearer the floor, a smaller mass behind the bulkhead is the trailer's floor or side
-/// guide, which also overlaps the duct.
+/// Height and mass limits for recognising the trailer. Between this height and the floor, anything lighter than this
+/// mass behind the bulkhead is the trailer's floor or side guide, which also overlaps the duct.
 const TRAILER: (f32, f32) = (0.8, 1.2);
 /// The mass that cargo adds to a strip, by depth, because trucks are never exactly perpendicular to the beam. Beyond
 /// the last depth, cargo hides the strip.

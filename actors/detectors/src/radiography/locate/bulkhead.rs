@@ -31,7 +31,7 @@ pub(in crate::radiography) const EVAPORATOR: Range<f32> = 0.3..0.48;
 /// Contrasts are differences of `ln(areal mass + LOG_OFFSET)`, which makes them insensitive to the grey scale. In
 /// g/cm².
 const LOG_OFFSET: f32 = 4.0;
-/// Higher masses appear black and are clipped. Masses below `MIN_UNIT_AREAL` are not part of a unit. Both are in g/cm².
+/// Higher masses appear black and are clipped. Masses below `MIN_UNIT_MASS` are not part of a unit. Both are in g/cm².
 const MAX_AREAL: f32 = 120.0;
 const MIN_UNIT_AREAL: f32 = 10.0;
 /// Thresholds for the `(motor, bulkhead)` contrasts. An undeclared unit must reach both of these. A declared reefer

@@ -5,7 +5,8 @@ use std::ops::Range;
 use super::roof::{Roof, regression};
 use super::{AIR_MAX, ContainerBody, Frame, Raster, Side, cells, quantile, sampled};
 
-/// The minimum length obscured by the doors, front wall and corner posts at each end. `END_MAX_MM` is the maximum.
+/// The minimum length obscured by the doors, front wall and corner posts at each end. `END_FRAME_MAX_MM` is the
+/// maximum.
 pub(in crate::radiography) const END_MM: f64 = 120.0;
 const END_MAX_MM: f64 = 300.0;
 /// A post's minimum areal mass in excess of the walls, in g/cm².

@@ -19,10 +19,10 @@ const DECK_SEARCH_MM: (f64, f64) = (150.0, 600.0);
 /// A rail's minimum areal mass in excess of the rows above and below, in g/cm².
 const MIN_RAIL_CONTRAST: f32 = 2.0;
 /// The expected floor position, as fractions of the distance from roof to deck. ISO 668 gives 0.92 in a parallel beam,
-/// and a fan beam moves it towards the roof. An unobstructed edge is accepted from `VISIBLE_FLOOR_SHARE_MIN`.
+/// and a fan beam moves it towards the roof. An unobstructed edge is accepted from `MIN_VISIBLE_FLOOR_POSITION`.
 const FLOOR_SHARES: (f64, f64) = (0.85, 0.94);
 const VISIBLE_FLOOR_SHARE_MIN: f64 = 0.78;
-/// Like `FLOOR_SHARES`, for the far wall in a top view.
+/// Like `FLOOR_POSITION_RANGE`, for the far wall in a top view.
 const WALL_SHARES: (f64, f64) = (0.88, 0.95);
 /// A row counts as unobstructed below this areal mass, in g/cm².
 const UNOBSTRUCTED_MAX: f32 = 12.0;

@@ -16,7 +16,7 @@ const MOTOR_MM: (f64, f64) = (120.0, 450.0);
 const MIN_MOTOR_RATIO: f32 = 1.25;
 /// The assumed depth of a unit whose bulkhead is not visible.
 const DEFAULT_DEPTH_MM: f64 = 560.0;
-/// A bulkhead's minimum excess over the cargo space just below the roof, in g/cm². An excess of `BULKHEAD_EVIDENT`
+/// A bulkhead's minimum excess over the cargo space just below the roof, in g/cm². Reaching `EVIDENT_BULKHEAD_EXCESS`
 /// rules out a dry container's gusset.
 const BULKHEAD_MIN: f32 = 2.5;
 const BULKHEAD_EVIDENT: f32 = 5.0;

@@ -32,7 +32,7 @@ pub(super) struct Planes<'a> {
     pub(super) oblique: IntegralImage,
     /// Filter responses to horizontal and tilted thin lines.
     pub(super) ridges: [Field; 2],
-    /// Means of 3 x 3 cells of `open`, `closed` and `residual`.
+    /// Means of 3 x 3 cells of `with_gaps`, `gaps_filled` and `residual`.
     pub(super) smooth: [Field; 3],
 }
 
