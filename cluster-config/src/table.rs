@@ -76,7 +76,7 @@ impl Table {
             Preset::Value(value) => Some(format!("{} = {value}\n", key.name)),
             Preset::Required | Preset::Absent(_) => None,
         });
-        toml::from_str(&lines.collect::<String>()).expect("the defaults fit the shape")
+        toml::from_str(&lines.collect::<String>()).expect("the defaults should deserialize")
     }
 
     /// Returns the table's name for messages and the configuration reference.

@@ -44,7 +44,7 @@ impl<'a> Validator<'a> {
         parsed.map_err(|error| self.reject(key, error.why)).ok()
     }
 
-    /// Requires `key` to exceed `factor` times `other`.
+    /// Rejects `key` unless `value` exceeds `factor` times `other_value`. The message assumes a `factor` of 1 or 2.
     pub(crate) fn require_above(&mut self, key: &str, value: u64, factor: u64, other: &str, other_value: u64) {
         if value <= other_value.saturating_mul(factor) {
             let times = if factor == 1 { "" } else { "twice " };

@@ -47,7 +47,7 @@ pub(crate) fn problem(text: &str) -> String {
     found.remove(0)
 }
 
-/// Like `problem`, but prepends the minimal config to `text`.
+/// Like `single_problem`, but prepends the minimal config to `text`.
 pub(crate) fn problem_with_minimal(text: &str) -> String {
     problem(&format!("{MINIMAL}{text}"))
 }
