@@ -91,7 +91,8 @@ struct EntryReader {
 }
 
 impl EntryReader {
-    /// Reads entries and hashes and decodes them in parallel. Stops early if a read fails or the receiver is dropped.
+    /// Reads the entries, then hashes and decodes them in parallel. Stops early if a read fails or the receiver is
+    /// dropped.
     fn send_all(&mut self, sender: &SyncSender<Vec<DecodeResult>>) {
         let threads = thread::available_parallelism().map_or(1, |count| count.get().min(16));
         while self.remaining > 0 {

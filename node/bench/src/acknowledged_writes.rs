@@ -22,7 +22,7 @@ const STREAM_TIMEOUT: Duration = Duration::from_secs(10);
 /// Keys per response.
 const PAGE_SIZE: i64 = 10_000;
 
-/// Looks up every acknowledged write of the series, and compares the replicas.
+/// Looks up every acknowledged write, and compares the replicas.
 pub(super) async fn verify(
     system: &mut System,
     written: &WriteHistory,
@@ -100,7 +100,7 @@ async fn writes_in_decision_log(address: &str, source: &str) -> anyhow::Result<(
     Ok((present, duplicates))
 }
 
-/// Returns the request numbers of the keys that etcd holds for `series`.
+/// Returns the request numbers of the keys that etcd holds in `namespace`.
 async fn writes_in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>> {
     let mut client = KvClient::new(connect(address)?).max_decoding_message_size(64 << 20);
     let prefix = series.key("");

@@ -28,7 +28,7 @@ impl Series {
         Self(rand::random())
     }
 
-    /// Returns the source name for the requests of this series.
+    /// Returns the source name for the requests in this namespace.
     pub(super) fn source(self) -> String {
         format!("bench-{:08x}", self.0)
     }
@@ -67,7 +67,7 @@ impl Series {
         }
     }
 
-    /// Like `announce`, but adds an importer and an exporter.
+    /// Like `announce_request`, but adds an importer and an exporter.
     pub(super) fn announce_with_parties(self) -> pb::AnnounceRequest {
         let party = |role: pb::PartyRole, name: &str| pb::Party {
             role: role.into(),

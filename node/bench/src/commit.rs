@@ -29,7 +29,7 @@ pub(super) struct WriteWorkload {
 }
 
 impl WriteWorkload {
-    /// Creates a workload with a new random series.
+    /// Creates a workload with a new random ID namespace.
     pub(super) fn new(kind: SystemKind) -> Self {
         Self::with_parties(kind, false)
     }

@@ -13,7 +13,7 @@ pub(super) struct CpuMeter {
 }
 
 impl CpuMeter {
-    /// Starts measuring. `servers` is the servers' CPU time so far.
+    /// Starts measuring. `server_cpu` is the servers' CPU time so far.
     pub(super) fn start(servers: Option<Duration>) -> Self {
         Self {
             servers,

@@ -39,7 +39,7 @@ pub(super) struct AckedWrite {
 
 /// The outcome of all writes in a run.
 pub(super) struct WriteHistory {
-    /// The series that the requests belong to.
+    /// The ID namespace of the requests.
     pub(super) series: Series,
     /// In order of acknowledgement.
     pub(super) acknowledged: Vec<AckedWrite>,

@@ -1,5 +1,5 @@
-//! Shows the changes to a case since its page was opened. `assets/changes.js` polls [`live`] and replaces the page's
-//! `data-live` regions when the response changes.
+//! Shows the changes to a case since its page was opened. `assets/changes.js` polls [`live_revision`] and replaces the
+//! page's `data-live` regions when the response changes.
 
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse as _, Response};

@@ -45,7 +45,7 @@ pub(crate) fn chart_renderer(evidence: &pb::Evidence) -> Option<ChartRenderer> {
     Some(draw)
 }
 
-/// The raw score of a custom sensor kind.
+/// Renders the raw score of a custom sensor kind.
 pub(crate) fn score(evidence: &pb::Evidence) -> Markup {
     let score = evidence.score_millionths.map(|score| (score as f64 / 1e6).to_string());
     html! { @if let Some(score) = score { p.s { (say!("raw-score", score = score)) } } }

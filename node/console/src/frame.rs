@@ -53,7 +53,7 @@ async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::Get
 /// content.
 #[derive(Debug, Default)]
 pub(crate) struct Frame {
-    /// The authenticated name. Empty if authentication is disabled.
+    /// Empty if authentication is disabled.
     pub(crate) name: String,
     /// The name that the user last entered. Empty if authentication is enabled.
     claimed_name: String,
@@ -147,14 +147,15 @@ impl Frame {
         }
     }
 
-    /// Returns whether the logged principal `by` is the current user.
+    /// Returns whether the logged `principal` is the current user.
     pub(crate) fn is_me(&self, by: &str) -> bool {
         // The node prefixes a claimed name that looks like an authenticated one.
         let claimed = by.strip_prefix("claimed/").filter(|_| self.name.is_empty());
         !by.is_empty() && (by == self.officer() || claimed == Some(self.officer()))
     }
 
-    /// Returns whether `by` is another name of the current user, who therefore cannot act as its second officer.
+    /// Returns whether `principal` is an alias of the current user. If so, the user cannot give the second approval to
+    /// an action taken under that name.
     pub(crate) fn is_same_person(&self, by: &str) -> bool {
         self.same_person.iter().any(|name| name == by)
     }

@@ -133,7 +133,7 @@ fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
         .unwrap_or_else(|| entry.next_step.clone())
 }
 
-/// Returns who can close an entry of the release gate, accounting for a second officer required by the policy or by
+/// Returns who can resolve an entry of the release gate, accounting for a second officer required by the policy or by
 /// another entry.
 pub fn closed_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
     let mut rules = policy.two_officers.iter();

@@ -16,7 +16,6 @@ use crate::system::{System, SystemKind};
 
 /// The data directory, within a node's directory.
 pub(super) const DATA: &str = "data";
-/// Timeout for each step.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1800);
 /// Lets the system calls of a paused process finish.
 const PAUSE_DELAY: Duration = Duration::from_millis(200);

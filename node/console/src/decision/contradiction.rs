@@ -7,8 +7,8 @@ use crate::language::say;
 
 /// Returns an error message with a remedy if `reason` cannot be logged with `ruling`, or `None` if it can.
 ///
-/// Only standard reasons are checked. The text up to the first colon, if any, is matched case-insensitively. `found` is
-/// true if the container has a recorded find.
+/// Only standard reasons are checked. The text up to the first colon, if any, is matched case-insensitively. `has_find`
+/// is true if the container has a recorded find.
 pub fn reason_contradiction(ruling: pb::Ruling, reason: &str, found: bool) -> Option<String> {
     let given = reason.split(':').next().unwrap_or_default();
     let given = given.trim().trim_end_matches('.');

@@ -107,7 +107,7 @@ pub(super) fn wants_another_find(draft: &Draft) -> bool {
     !draft.get("another").is_empty()
 }
 
-/// Renders the form. `custom` lists the active policy's custom threat families.
+/// Renders the form. `custom_families` lists the active policy's custom threat families.
 pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[String], is_correction: bool) -> Markup {
     let (action, rows) = (format!("/examinations/{inspection}"), row_count(draft));
     let submit = if is_correction {
