@@ -65,7 +65,7 @@ impl AnonymousClient {
         Self::with_certificate(files)
     }
 
-    /// Like [`AnonymousClient::with_certificate`], but also persists the accepted revocation lists in `saved`.
+    /// Like [`AnonymousClient::with_certificate`], but also persists the accepted revocation lists in `saved_crls`.
     ///
     /// # Errors
     /// Also fails if a revocation list is older than the saved version.

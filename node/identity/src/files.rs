@@ -108,7 +108,7 @@ impl Files {
         }
     }
 
-    /// Loads the files at startup. `saved` holds the CRLs accepted in earlier runs.
+    /// Loads the files at startup. `saved_crls` holds the CRLs accepted in earlier runs.
     pub(crate) fn load(&self, saved: Option<&Path>) -> Result<Material, FileError> {
         let previous = match saved.filter(|_| self.revoked.is_some()) {
             Some(path) => Revocations::load(path).map_err(|reason| FileError::new(path, reason))?,

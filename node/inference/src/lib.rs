@@ -1,8 +1,8 @@
 //! A client for model servers that implement the Open Inference Protocol v2 over gRPC, such as KServe, Triton and
 //! MLServer.
 //!
-//! Start at `Client`, or at `Blocking` for synchronous callers. [`portcullis_detectors::algorithm`] defines the model
-//! inputs and converts results to evidence.
+//! Start at `Client`, or at `BlockingClient` for synchronous callers. [`portcullis_detectors::algorithm`] defines the
+//! model inputs and converts results to evidence.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod blocking;

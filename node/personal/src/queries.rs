@@ -191,7 +191,7 @@ impl Store {
         Ok(KnownHit::New)
     }
 
-    /// Returns up to `max` traders whose name contains `text` after both are normalised, each with up to `visits`
+    /// Returns up to `max` traders whose name contains `text` after both are normalised, each with up to `max_visits`
     /// inspections.
     pub fn search(&self, text: &str, max: u32, visits: u32) -> Result<Vec<Trader>, Error> {
         let sql = &mut self.statements();

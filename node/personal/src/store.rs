@@ -23,8 +23,8 @@ const WAL_MAX_BYTES: u64 = 8 << 20;
 /// The page cache is large because commitments are random, so each lookup reads a different index page.
 const CACHE_KIB: i32 = 16 << 10;
 
-/// A record is in one of three states: stored (it has a cell), a tombstone (`erased`), or wanted (the log refers to it,
-/// but its content is missing).
+/// A record is in one of three states: stored (it has a cell), a tombstone (`erased`), or missing (the log refers to
+/// it, but it has no content here). The `wanted` index lists the missing records.
 const SCHEMA: &str = "
     CREATE TABLE state (key BLOB NOT NULL, next_entry INTEGER NOT NULL, linking INTEGER NOT NULL);
     CREATE TABLE record (

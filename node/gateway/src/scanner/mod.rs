@@ -62,7 +62,7 @@ Example:
     },
     /// Submit a scan or a folder of scans once. Repeats create no duplicates.
     Submit(submit::SubmitArgs),
-    /// Bind a stopped gateway to a cluster it refuses, such as production after switching to a test restore.
+    /// Bind a stopped gateway to a cluster it refuses, such as production after it reached a test restore.
     #[command(after_help = "\
 Example:
   portcullis scanner follow --config gateway.toml 5f0c1b7e9a3d4c62b8e1f4a7d2c9063b")]

@@ -116,7 +116,7 @@ impl Port {
         self.with_drill(drill)
     }
 
-    /// Sends the inspection number and the time to `done` whenever a device has sent its last message for a pass.
+    /// Sends the inspection number and the time to `sender` whenever a device has sent its last message for a pass.
     pub fn with_pass_end_sender(mut self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
         self.done = Some(done);
         self

@@ -13,9 +13,9 @@ use super::TERMINAL;
 /// Number of regular lanes whose rescans one top-view lane can handle.
 const LANES_PER_RESCAN_LANE: u32 = 3;
 
-/// Defines `count` lanes, each with a controller and one sensor per modality of `outfit`, plus a spare lane whose
-/// radiation portal is reserved for recorded passes. `Outfit::Full` also adds top-view lanes for rescans. Returns the
-/// lanes and their device keys.
+/// Defines `count` lanes, each with a controller and one sensor per modality of `sensor_set`, plus a spare lane whose
+/// radiation portal is reserved for recorded passes. The full sensor set also adds top-view lanes for rescans. Returns
+/// the lanes and their device keys.
 pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>)> {
     let mut keys = BTreeMap::new();
     let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
@@ -36,7 +36,7 @@ pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, 
     Ok((lanes, keys))
 }
 
-/// Defines a lane with a controller and one sensor per modality of `outfit`. Adds their signing keys to `keys`.
+/// Defines a lane with a controller and one sensor per modality of `sensor_set`. Adds their signing keys to `keys`.
 pub fn simulated_lane(
     terminal: &str,
     lane: u32,

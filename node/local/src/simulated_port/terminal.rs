@@ -35,7 +35,7 @@ pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) 
     }
 }
 
-/// Builds the announcement request for `visit`, for a plan that starts at `begin`.
+/// Builds the announcement request for `visit`, for a plan that starts at `plan_start`.
 pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
         context: Some(pb::RequestContext {

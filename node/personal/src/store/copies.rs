@@ -21,18 +21,18 @@ impl Store {
         )
     }
 
-    /// Counts the [wanted](Self::wanted) records.
+    /// Counts the [missing](Self::missing_records) records.
     pub fn wanted_count(&self) -> Result<u64, Error> {
         self.wanted_through(i64::MAX)
     }
 
-    /// Counts the wanted records up to and including `position`.
+    /// Counts the missing records up to and including `position`.
     pub fn wanted_through(&self, position: i64) -> Result<u64, Error> {
         let count = "SELECT count(*) FROM record WHERE cell IS NULL AND erased = 0 AND no <= ?";
         Ok(self.db.query_row(count, [position], |row| row.get::<_, i64>(0))? as u64)
     }
 
-    /// The position of the newest record, whether stored, wanted or erased; 0 if there is none.
+    /// The position of the newest record, whether stored, missing or erased; 0 if there is none.
     pub fn last_position(&self) -> Result<i64, Error> {
         let last = "SELECT coalesce(max(no), 0) FROM record";
         Ok(self.db.query_row(last, [], |row| row.get(0))?)
