@@ -105,7 +105,7 @@ impl NodeConfig {
     /// Like [`Loaded::load`], but discards the origins.
     ///
     /// # Errors
-    /// Fails under the same conditions as `Loaded::load`.
+    /// Fails under the same conditions as `LoadedConfig::load`.
     pub fn load(
         file: Option<&Path>,
         env: impl Iterator<Item = (String, String)>,

@@ -115,7 +115,8 @@ const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
 /// The policy for a real port with a scan budget of 5 %.
 const SELECTIVE: &str = include_str!("../policies/selective.toml");
 
-/// The shipped models. The first two score manifests, and the third scores X-ray images.
+/// The shipped models. The first two score manifests, for narcotics and undeclared goods. The third scores X-ray
+/// images.
 const NARCOTICS_MODEL: &[u8] = include_bytes!("../models/narcotics.model");
 const UNDECLARED_MODEL: &[u8] = include_bytes!("../models/undeclared.model");
 const IMAGE_MODEL: &[u8] = include_bytes!("../models/images.model");

@@ -1,5 +1,5 @@
-//! The `[watch]` section of a policy file, which configures drift detection. A `toll` is the allowance of a CUSUM
-//! chart.
+//! The `[watch]` section of a policy file, which holds the drift baseline. In its keys, `toll` is the allowance of a
+//! CUSUM chart, and `hit` is the increment for a container in the monitored category.
 
 use std::collections::BTreeMap;
 

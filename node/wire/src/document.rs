@@ -134,8 +134,8 @@ pub fn decline(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, 
     result.refusal = Some(pb::DocumentRefusal { reason, detail });
 }
 
-/// Records the outcome of a container's command in `result`. A command numbered below `begun` came from an earlier
-/// request, and is marked as a duplicate.
+/// Records the outcome of a container's command in `result`. A command numbered below `first_command` came from an
+/// earlier request, and is marked as a duplicate.
 pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo) {
     record_step(result, outcome, begun, false);
 }

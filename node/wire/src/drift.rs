@@ -23,7 +23,7 @@ pub fn decode_reset_chart(request: pb::ResetChartRequest) -> Result<ExternalComm
     }))
 }
 
-/// Decodes a policy's drift monitoring settings.
+/// Decodes a policy's drift baseline.
 ///
 /// # Errors
 /// Fails on the first malformed field. Semantic validation is left to the ledger.
@@ -60,7 +60,7 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
     })
 }
 
-/// Encodes a policy's drift monitoring settings.
+/// Encodes a policy's drift baseline.
 pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
     let weight = |reference: &WeightReference| pb::PolicyWeightReference {
         modality: encode_modality(reference.modality).into(),

@@ -38,7 +38,7 @@ pub fn encode_secret(random: [u8; 32]) -> String {
     URL_SAFE_NO_PAD.encode(random)
 }
 
-/// Decodes a request for a login link. `port_ms` converts a real duration to milliseconds on the port's clock.
+/// Decodes a request for a login link. `to_port_ms` converts a real duration to milliseconds on the port's clock.
 ///
 /// # Errors
 /// Returns the first invalid field.

@@ -200,8 +200,8 @@ pub fn freeze_clearance(ledger: &Ledger, encoded: &mut pb::Event) {
     }
 }
 
-/// Like `freeze_clearance`, but also masks the kind and details of an event that permits an exit, because stream and
-/// webhook receivers may act on them. The masked event states only that its container may not leave. `encoded` is
+/// Like `mask_frozen_clearance`, but also masks the kind and details of an event that permits an exit, because stream
+/// and webhook receivers may act on them. The masked event states only that its container may not leave. `encoded` is
 /// `event` as encoded for the reader.
 pub fn freeze_event(ledger: &Ledger, event: &Event, encoded: &mut pb::Event) {
     freeze_clearance(ledger, encoded);

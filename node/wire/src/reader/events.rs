@@ -115,7 +115,7 @@ fn outline(encoded: pb::Event) -> pb::Event {
     }
 }
 
-/// Like `outline`, but also retains the tier or ruling, which is written to `detail_json` under `key`.
+/// Like `without_details`, but retains the tier or ruling, which is written to `detail_json` under `key`.
 fn decision_only(mut encoded: pb::Event, key: &str, decision: &str) -> pb::Event {
     let mut details = encoded.details.take();
     match &mut details {
@@ -133,7 +133,7 @@ fn decision_only(mut encoded: pb::Event, key: &str, decision: &str) -> pb::Event
     }
 }
 
-/// Like `outline`, but retains the alarm's details, such as its name, without the free text.
+/// Like `without_details`, but retains the alarm's fields other than free text, such as its name.
 fn without_alarm_texts(mut encoded: pb::Event) -> pb::Event {
     let mut details = encoded.details.take();
     match &mut details {
