@@ -428,8 +428,8 @@ pub(crate) async fn dial(
     connect(config, naming, stream, Some(host), expected).await
 }
 
-/// Performs the client handshake and checks the server's identity. With `Expected::AnyNode`, a certificate that maps to
-/// no name is also accepted if it is valid for the dialled host, as in HTTPS.
+/// Performs the client handshake and checks the server's identity. With `ExpectedPeer::AnyNode`, a certificate that
+/// maps to no name is also accepted if it is valid for the dialled host, as in HTTPS.
 async fn connect<S>(
     config: Arc<ClientConfig>,
     naming: &NameMapper,
