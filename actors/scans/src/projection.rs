@@ -1,8 +1,8 @@
 //! Threat image projection: inserts a synthetic object into a real scan by multiplying transmissions (Rogers et al.,
 //! ICCST 2016).
 //!
-//! Each modified pixel gets the noise and quantisation that the scan has at that brightness (see `grain`), and all
-//! other pixels are unchanged. The object is therefore the only difference between a projected scan and a real one.
+//! Each modified pixel gets the noise and quantisation that the scan has at that brightness (see `noise_model`), and
+//! all other pixels are unchanged. The object is therefore the only difference between a projected scan and a real one.
 
 mod grain;
 mod shapes;
@@ -67,7 +67,7 @@ pub struct Canvas<'a> {
     pitch: (f64, f64),
     /// The regions where an object's centre may be placed, as `[left, top, right, bottom]` in pixels.
     regions: Vec<[f64; 4]>,
-    /// One noise model per beam energy.
+    /// One per beam energy.
     grains: Vec<Grain>,
 }
 

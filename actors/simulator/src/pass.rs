@@ -84,7 +84,7 @@ impl ReadingSource {
         self.sensors
     }
 
-    /// Lazily generates all readings of `modality` for one pass of `visit`, even if the outfit has no such device.
+    /// Lazily generates all readings of `modality` for one pass of `visit`, even if the sensor set has no such device.
     /// - radiation: a background as sample 0 and then samples 1, 2, ...
     /// - radiography, from the side and from above: image columns while the container is in the beam
     /// - magnetometer: the whole profile, at the last sample

@@ -4,7 +4,6 @@ use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::targeting::{Condition, ENCODED_MAX, Expr, InvalidCondition};
 use portcullis_rules::compile;
 
-/// A rule that uses every kind of expression node.
 pub(crate) const EVERY_NODE: &str = "goods.all(g, !has(g.origin) || g.origin in ['B', 'A']) && size(goods) in [2] \
                                      && size(seals) < 3 && 'S' in seals && 'MASS_ZERO' in findings && true";
 

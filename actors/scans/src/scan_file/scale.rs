@@ -139,7 +139,8 @@ impl Scan {
         }
     }
 
-    /// Returns the depth of the door frame, taken to be the denser end, as a fraction of the container's length.
+    /// Returns the depth of the door frame as a fraction of the container's length. The door is taken to be the heavier
+    /// end: the one whose attenuation peak has the larger product of height and width.
     fn door_share(&self, corners: &Corners) -> f64 {
         let (columns, rows) = size(corners);
         let search_columns = (END_SEARCH_DEPTH * columns).ceil() as i64;
@@ -178,7 +179,7 @@ impl Scan {
     }
 }
 
-/// Returns a container's `(length, height)` in pixels.
+/// Returns a container's `(length, height)` in pixels, measured along the roof and from the roof to the floor.
 fn size([top_left, top_right, _, bottom_left]: &Corners) -> (f64, f64) {
     (
         f64::from(top_right.0.abs_diff(top_left.0).max(1)),

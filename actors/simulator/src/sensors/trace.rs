@@ -24,7 +24,7 @@ const POINTS: u32 = 1_400;
 const FULL_SCALE: u32 = 65_535;
 /// Share of containers with a threat that have a detectable trace on the outside.
 const LEAVES_TRACE_PERMILLE: u32 = 600;
-/// Share of containers that are innocently contaminated with a target substance.
+/// Share of compliant containers that are nevertheless contaminated with a target substance.
 const CONTAMINATED_PER_10_000: u64 = 60;
 /// Share of swabs with a harmless substance that produces a peak.
 const HARMLESS_PERMILLE: u32 = 150;

@@ -62,7 +62,7 @@ fn put_content(out: &mut Vec<u8>, content: &ReadingContent) {
         | ReadingContent::Opaque(_)
         | ReadingContent::Gases(_)
         | ReadingContent::IonMobility(_) => {
-            unreachable!("no device in the basic outfit sends this reading type")
+            unreachable!("no device in the basic sensor set sends this reading type")
         }
     }
 }

@@ -86,7 +86,8 @@ fn has_iron_free_goods(visit: &&Visit) -> bool {
     !goods.is_empty() && chapters.all(|chapter| matches!(chapter, Some(1..=24 | 44..=63)))
 }
 
-/// Interprets `passes` containers of iron-free goods. If `armed`, all of them conceal weapons; otherwise none does.
+/// Interprets `passes` containers of iron-free goods. If `has_weapons`, all of them conceal weapons; otherwise none
+/// does.
 fn count_outcomes(recording: &Recording, added: AddedNoise, armed: bool, passes: usize, seed: u64) -> Tally {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     (options.threat_permille, options.swapped_permille) = ([0; 6], 0);

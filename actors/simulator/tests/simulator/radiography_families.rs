@@ -15,7 +15,7 @@ const FALSE_ALARMS_ONE_IN: usize = 20;
 const COMPLIANT_CONTAINERS: u32 = 60;
 const THREAT_CONTAINERS: u32 = 30;
 
-/// Returns the X-ray weights of evidence for containers that all conceal the family `hidden`, or nothing if it is
+/// Returns the X-ray weights of evidence for containers that all conceal `threat`, or for compliant containers if it is
 /// `None`.
 fn weights(seed: u64, containers: u32, hidden: Option<ThreatFamily>) -> Vec<Weights> {
     let mut options = PortOptions::for_terminal("T1").unwrap();

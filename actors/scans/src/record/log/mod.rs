@@ -84,8 +84,8 @@ impl LogReader {
         }
     }
 
-    /// Returns the records left after [`Self::take`], assuming that the file has stopped growing: a pass without an end
-    /// marker, or a row without a line break.
+    /// Returns the records left after [`Self::take_records`], assuming that the file has stopped growing: a pass
+    /// without an end marker, or a row without a line break.
     pub fn unfinished(&self, modified_ms: u64) -> Vec<LogRecord> {
         let mut ended = self.clone();
         ended.lines.flush(|number, text| ended.format.push(number, text));
