@@ -32,7 +32,7 @@
 //!
 //! # Where to start reading
 //!
-//! 1. `host` is the entry point, and `ports` lists its dependencies.
+//! 1. `host` is the entry point, and `services` lists its dependencies.
 //! 2. `reconciler` starts, stops and supervises actors; `watcher` notifies them of ledger changes.
 //! 3. `runner` has the trait that every actor implements. `mailbox` bounds an actor's message queue, and
 //!    `command_stream` sequences and retries its commands.

@@ -1,6 +1,6 @@
 //! The actors' dependencies on the surrounding process, as traits over domain types.
 //!
-//! "Ports" is meant as in "ports and adapters": the server implements these traits, and tests substitute fakes.
+//! The server implements these traits, and tests substitute fakes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -160,6 +160,6 @@ pub struct Ports {
 
 impl std::fmt::Debug for Ports {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Ports")
+        f.write_str("HostServices")
     }
 }

@@ -70,7 +70,7 @@ impl ReconcilerHandle {
     }
 
     pub(crate) fn send(&self, message: ReconcilerMessage) {
-        // Sending fails only if the reconciler has terminated, which `Host::boot_lost` reports.
+        // Sending fails only if the reconciler has terminated, which `Host::restart_required` reports.
         let _ = self.actor.send_message(message);
     }
 
@@ -254,7 +254,7 @@ impl ReconcilerState {
         self.reconcile_placement_actor(&supervisor).await;
     }
 
-    /// Proposes `NodeUp` until the ledger shows this process as up, and signals `boot_lost` once the ledger has
+    /// Proposes `NodeUp` until the ledger shows this process as up, and signals `restart_required` once the ledger has
     /// declared it down or replaced it.
     fn register_process(&mut self, ledger: &Ledger) {
         if ledger.cluster().is_none() || *self.args.boot_lost.borrow() {

@@ -75,7 +75,7 @@ impl PrePassBuffer {
         self.take();
     }
 
-    /// Discards the readings up to `used`, the last one that the ledger has recorded for this device.
+    /// Discards the readings up to and including the last one that the ledger has recorded for this device.
     ///
     /// A background sent between two samples of the previous pass would otherwise make the next pass's readings overlap
     /// that pass, which the ledger refuses as a replay.

@@ -28,7 +28,7 @@ pub(super) struct Arrival {
     /// The container number.
     pub(super) equipment: EquipmentId,
     pub(super) reported_by: DeviceId,
-    /// Arrival time on the port clock; `since_instant` is the same moment in real time.
+    /// Arrival time on the port clock; `arrived_instant` is the same moment in real time.
     pub(super) since: Timestamp,
     pub(super) since_instant: Instant,
     /// The earliest time to retry a refused claim or pass start.

@@ -23,7 +23,7 @@ pub(super) struct BarrierOrder {
     /// Whether the barrier stayed closed only because releases are frozen, as after a restore. The order is resent when
     /// the freeze ends.
     pub(super) frozen: bool,
-    /// The creation time in port time; `since_instant` is the same moment in real time.
+    /// The creation time in port time; `created_instant` is the same moment in real time.
     pub(super) since: Timestamp,
     pub(super) since_instant: Instant,
     /// For an order after a repeat pass: that pass's log entry, and the inspection's stage before it.

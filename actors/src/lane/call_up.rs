@@ -19,7 +19,7 @@ pub(super) struct CallUpState {
     ready_at: Timestamp,
     /// The lane's latest log entry when the call-up was created.
     pub(super) entry: EntryNo,
-    /// The creation time in port time; `since_instant` is the same moment in real time.
+    /// The creation time in port time; `created_instant` is the same moment in real time.
     pub(super) since: Timestamp,
     pub(super) since_instant: Instant,
     pub(super) sent: bool,

@@ -310,7 +310,7 @@ impl LaneActor {
         }
     }
 
-    /// Submits the pass's evidence, merged with `scored` from the external algorithms.
+    /// Submits the pass's evidence, merged with the evidence from the external algorithms.
     pub(super) fn record_evidence(&mut self, inspection: InspectionNo, pass_no: PassNo, scored: Vec<Evidence>) {
         let Some(pass) = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Recording) else {
             return;

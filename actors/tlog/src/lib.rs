@@ -1,6 +1,6 @@
 //! The C2SP formats of a transparency log: signed notes, checkpoints, cosignatures, proofs and tiles.
 //!
-//! These formats let third parties verify the decision log. Start with `SignedCheckpoint` and `Trust::verify`; a
+//! These formats let third parties verify the decision log. Start with `SignedCheckpoint` and `TrustedKeys::verify`; a
 //! `Receipt` then proves that an entry is in the log.
 //!
 //! Each text format is parsed with `FromStr` and written with `Display`. The crate does no I/O.

@@ -86,8 +86,8 @@ fn concat_hashes(hashes: &[Digest]) -> Vec<u8> {
 }
 
 impl Tiler {
-    /// Resumes a log of `size` entries from the contents of its [partial tiles](Tile::partial), given in the order of
-    /// that list. The caller should then compare [`Self::root`] with the checkpoint.
+    /// Resumes a log of `size` entries from the contents of its [partial tiles](Tile::partial_tiles), given in the
+    /// order of that list. The caller should then compare [`Self::root`] with the checkpoint.
     ///
     /// # Errors
     /// Fails if a tile is missing or has the wrong length, or if the bundle does not match its tile.

@@ -163,10 +163,10 @@ impl<'a> Checker<'a> {
     fn record_notes(&mut self, entry: u64, leaf: &Leaf, before: &Ledger) {
         let mut note = |text| self.notes.entry(text).or_insert((entry, 0)).1 += 1;
         if leaf.at < std::mem::replace(&mut self.last_entry_at, leaf.at) {
-            note("Log time went back, as it does after a wrong clock");
+            note("Log time went back, as happens when a wrong clock is corrected");
         }
         if before.may_be_one_person(leaf) {
-            note("One person can have logged in as both officers of a four-eyes ruling");
+            note("One person may have logged in as both officers of a four-eyes ruling");
         }
         match leaf.event {
             Event::Ruled { first: None, .. } => note("One officer made an emergency ruling that normally takes two"),
@@ -177,7 +177,7 @@ impl<'a> Checker<'a> {
                 note("A seized container left, and nobody had authorized its removal")
             }
             Event::VisitClosed { cleared: false, .. } => note("A visit was closed without a release"),
-            Event::CauseWithdrawn { .. } => note("A find or a watch list was withdrawn, with all that it had stopped"),
+            Event::CauseWithdrawn { .. } => note("A find or a watch list was withdrawn, along with its effect on all containers"),
             Event::Restored { .. } => {
                 note("The cluster was restored from a backup; entries after that backup are lost")
             }

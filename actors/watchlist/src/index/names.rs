@@ -57,7 +57,7 @@ impl<const VALUE_BITS: u32> PackedMultimap<VALUE_BITS> {
         self.bucket_offsets = starts;
     }
 
-    /// Returns the bucket index, which is monotonic in `slot`. A bucket has 16 pairs on average.
+    /// Returns the bucket index, which is monotonic in `truncated_key`. A bucket has 16 pairs on average.
     fn bucket(&self, slot: u64) -> usize {
         (((slot << VALUE_BITS >> 32) * (self.pairs.len() as u64 / 16)) >> 32) as usize
     }

@@ -119,8 +119,9 @@ impl<'p> ScoreBound<'p> {
         })
     }
 
-    /// Returns `false` if `listed` cannot reach the threshold when at most the passage words `in_query` and the listed
-    /// words `in_list` are paired. The masks need not include words matched by an initial in the passage.
+    /// Returns `false` if `listed` cannot reach the threshold when at most the passage words in `paired_query` and the
+    /// listed words in `paired_listed` are paired. The masks need not include words matched by an initial in the
+    /// passage.
     pub(crate) fn admits(&self, listed: NameSummary, mut in_query: u32, mut in_list: u32) -> bool {
         for &(letter, word) in &self.initials {
             let expansions = listed.beginning_with(letter);

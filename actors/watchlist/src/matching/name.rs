@@ -101,7 +101,7 @@ impl Word {
     }
 }
 
-/// A word, or consecutive words joined into one, with the hashes used for matching. `words` is a bit mask.
+/// A word, or consecutive words joined into one, with the hashes used for matching.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Span {
     pub(crate) words: u32,
