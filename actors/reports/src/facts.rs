@@ -315,7 +315,7 @@ impl Facts {
         self.is_held_for_cause() && self.timeline.released_at.is_some() && self.found() != Some(true)
     }
 
-    /// Like `release_ms`, but only for containers that were scanned, reviewed or held.
+    /// Like `time_to_release_ms`, but only for containers that were scanned, reviewed or held.
     pub(crate) fn controlled_release_ms(&self) -> Option<u64> {
         self.release_ms()
             .filter(|_| self.is_scanned() || self.timeline.stopped_at.is_some())

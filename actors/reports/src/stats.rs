@@ -129,7 +129,7 @@ impl PooledRatio {
     }
 }
 
-/// Evaluates `measure` if there are at least `need` observations. Otherwise returns [`Cell::TooFew`].
+/// Evaluates `measure` if there are at least `required` observations. Otherwise returns [`Cell::TooFew`].
 pub fn measure_if_enough(have: u64, need: u64, measure: impl FnOnce() -> Measure) -> Cell {
     match have >= need {
         true => Cell::Measure(measure()),

@@ -47,7 +47,7 @@ impl KeyCounts {
     }
 
     /// Returns the log odds of fraud and of critical fraud, in milli-decibans. Both are smoothed towards the global
-    /// `base_rates`, which count as `weight` extra rows.
+    /// `base_rates`, which count as `smoothing` extra rows.
     fn odds(self, base_rates: (f64, f64), weight: f64) -> (i32, i32) {
         let smooth = |count: u32, share: f64| {
             let share = (f64::from(count) + weight * share) / (f64::from(self.rows) + weight);

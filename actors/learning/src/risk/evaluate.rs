@@ -45,7 +45,7 @@ pub struct CriticalReport {
 }
 
 /// Trains on `records` and evaluates on `test`, a held-out set from a later period. The tree count and calibration are
-/// chosen on `valid` if given, otherwise on the most recent part of `records`.
+/// chosen on `validation` if given, otherwise on the most recent part of `records`.
 ///
 /// All metrics except the two timings are deterministic for the same data, options and seed.
 pub fn evaluate(

@@ -96,8 +96,8 @@ impl Examples {
         Self::from_marks(strips, manifest, shipment, bounds.as_slice(), true)
     }
 
-    /// Like `of_find`, with any number of marks. Marks not `confirmed` by an examination are used for training but not
-    /// for calibration.
+    /// Like `from_find`, with any number of marks. Marks not `confirmed` by an examination are used for training but
+    /// not for calibration.
     pub(crate) fn from_marks(
         strips: &[ImageStrip],
         manifest: &Manifest,

@@ -26,7 +26,7 @@ const SEED: u64 = 5;
 const HEADINGS: [u16; 3] = [4011, 7210, 9401];
 /// `(training scans, total scans)`.
 const SCANS_PER_HEADING: (usize, usize) = (5, 7);
-/// The `scans` argument that makes `Examples::of` create only three copies per scan.
+/// The `scans` argument that makes `Examples::from_compliant_scan` create only three copies per scan.
 const NOMINAL_SCAN_COUNT: usize = 300;
 
 struct CompliantScan {

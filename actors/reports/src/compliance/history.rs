@@ -53,8 +53,8 @@ pub(super) struct PolicyRecord {
     pub(super) activations: Vec<String>,
     /// Incident counts by kind while this policy was active or running as a canary.
     pub(super) incidents: BTreeMap<&'static str, u64>,
-    /// Number of containers announced in the period while this policy was active. `held` and `found` cover the same
-    /// containers.
+    /// Number of containers announced in the period while this policy was active. `hold_rate` and `hit_rate` cover the
+    /// same containers.
     pub(super) announced: u64,
     pub(super) held: Rate,
     pub(super) found: Rate,

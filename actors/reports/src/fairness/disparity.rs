@@ -61,8 +61,8 @@ pub(super) struct GroupStats {
     /// In the order of [`Treatment::ALL`].
     pub(super) contrasts: [Contrast; 4],
     adverse_parts: [u64; 4],
-    /// Find rate among the group's scanned or examined containers. `overrated_parts` counts the subperiods in which it
-    /// was too low.
+    /// Find rate among the group's scanned or examined containers. `overrated_subperiods` counts the subperiods in
+    /// which it was too low.
     pub(super) calibration: Contrast,
     overrated_parts: u64,
     /// The count, sum and sum of squares of release times in seconds.

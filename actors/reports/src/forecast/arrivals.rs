@@ -41,7 +41,7 @@ pub(super) struct Tally {
 struct LeadTimeCounts {
     known: Vec<f64>,
     announced_later: Vec<f64>,
-    /// Number of `known` containers that were later rescheduled to another shift.
+    /// Number of `already_announced` containers that were later rescheduled to another shift.
     moved: Vec<f64>,
 }
 
@@ -85,7 +85,7 @@ impl Arrival {
 }
 
 impl Tally {
-    /// Creates a tally for forecasting the current shift and the next `ahead` shifts, as of the end of `history`.
+    /// Creates empty counts for forecasting the current shift and the next `ahead` shifts, as of the end of `history`.
     pub(super) fn new(shifts: Shifts, history: Period, ahead: usize) -> Self {
         let first_shift = shifts.number_at(history.until).min(shifts.number_at(history.from) + 1);
         let current = (shifts.number_at(history.until) - first_shift) as usize;

@@ -127,8 +127,8 @@ pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     accuracy
 }
 
-/// Runs trend detection on one simulated month per seed. In the last ten days, smuggling is added to the share
-/// `injected` of one route's containers.
+/// Runs trend detection on one simulated month per seed. In the last ten days, smuggling is added to `injected_share`
+/// of one route's containers.
 pub fn routes(seeds: impl Iterator<Item = u64>, injected: f64) -> Detection {
     let mut detection = Detection::default();
     for seed in seeds {

@@ -100,7 +100,7 @@ pub(super) fn spread(forecast: f64) -> f64 {
 }
 
 /// Adds a conformal prediction interval (Lei et al., 2018) to `value`. `errors` are past absolute errors, each divided
-/// by its own spread, oldest first.
+/// by its own error scale, oldest first.
 pub(super) fn predict(value: f64, spread: f64, errors: &[f64]) -> Option<Prediction> {
     if errors.len() < ERRORS_MIN {
         return None;

@@ -19,6 +19,6 @@ pub trait Cargo {
     fn scanner_key(&self) -> [u8; 32];
 
     /// Generates and stores an X-ray image for the case's pass, and writes its digest, readings and findings to
-    /// `evidence`. If `hides` is set, the image contains the find, and its location is returned.
+    /// `evidence`. If `has_find` is set, the image contains the find, and its location is returned.
     fn scan(&self, container: u64, hides: bool, case: &Inspection, evidence: &mut Evidence) -> Option<ImageMark>;
 }

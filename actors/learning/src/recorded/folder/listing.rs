@@ -27,7 +27,7 @@ pub(super) enum FileRole {
     PortalRecord,
     Declaration,
     Labels,
-    /// XML or JSON that may be a scanner's record.
+    /// Any other XML or JSON file.
     Text,
 }
 
