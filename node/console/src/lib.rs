@@ -1,7 +1,7 @@
 //! The web console that each node serves. It uses only the public API, and makes every call with the browser's session,
 //! so a page can do no more than its user may.
 //!
-//! Start with `pages` for the routes, then `frame` for the context and layout that all pages share.
+//! Start with `router` for the routes, then `frame` for the context and layout that all pages share.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -9,7 +9,7 @@
 //! | `browser` | cookies, and protection against cross-site requests |
 //! | `frame` | the shared page context and layout |
 //! | `assets`, `help` | versioned URLs of scripts and styles; the built-in help |
-//! | `words` | formatting of container numbers, times, probabilities and domain terms |
+//! | `formatting` | container numbers, times, probabilities and domain terms as the user sees them |
 //! | `login` | logging in and out |
 //! | `account`, `people` | the user's local account; account administration |
 //! | `language` | localization; the messages are in `texts/` |
@@ -17,7 +17,7 @@
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
 //! | `jobs` | scanners and backups; training and second readings |
-//! | `controls`, `typed` | forms that preserve their input; parsing of entered dates and numbers |
+//! | `controls`, `input_format` | forms that preserve their input; parsing of entered dates and numbers |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
 //! | `me` | the user's identity and permissions |
 //! | `pilot` | a pilot's checklist, the results of the port's existing process, and the switch to enforcement |
@@ -32,7 +32,7 @@
 //! | `evidence`, `charts`, `readings` | the other detectors' measurements, and raw readings |
 //! | `report` | a case as one file, for `portcullis screen` and for evidence packs |
 //! | `decision` | the officer's decision form and its confirmation |
-//! | `handover` | reserving, returning and reassigning cases |
+//! | `handover` | reserving, returning and reassigning cases; taking the next case |
 //!
 //! Everything except the reading room works without JavaScript. Scripts add live updates, keyboard shortcuts, and
 //! contrast and zoom for X-ray images. Live updates poll `/live/...` once a second instead of holding a connection

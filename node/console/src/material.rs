@@ -28,8 +28,8 @@ fn coefficient(material: &[f32; 9], mev: f32) -> f32 {
     material[index - 1] * (material[index] / material[index - 1]).powf(fraction)
 }
 
-/// Returns the attenuation in nepers caused by `areal` g/cm² of a material, for a filtered Kramers spectrum and an
-/// energy-integrating detector.
+/// Returns the attenuation in nepers caused by `areal_density` g/cm² of a material, for a filtered Kramers spectrum and
+/// an energy-integrating detector.
 fn attenuation(material: &[f32; 9], endpoint_mev: f32, areal: f32) -> f32 {
     let (mut incident, mut transmitted) = (0.0, 0.0);
     for bin in 0..20_u8 {

@@ -48,7 +48,6 @@ pub(crate) struct Picture {
     /// The physical width of a column and height of a row.
     pub(crate) column_mm: f64,
     pub(crate) row_mm: f64,
-    /// The row of the container's roof.
     pub(crate) roof: f64,
     strips: Vec<pb::ImageStrip>,
 }

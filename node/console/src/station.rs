@@ -161,7 +161,7 @@ pub(crate) fn verdict_name(verdict: pb::ImageVerdict) -> String {
 }
 
 /// Renders the form for marks and the verdict. It starts disabled, because only a script can confirm that the image was
-/// displayed. Unless `recorded` is set, the text fields and the "unreadable" option are omitted.
+/// displayed. Unless `is_recorded` is set, the text fields and the "unreadable" option are omitted.
 pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Markup {
     use pb::ImageVerdict::{Clear, Suspicious, Unreadable};
     let verdicts = [(Clear, "c"), (Suspicious, "s"), (Unreadable, "r")];

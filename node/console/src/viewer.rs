@@ -131,8 +131,8 @@ pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
     scans_of(case, shown)
 }
 
-/// Like `scans`, but also returns earlier images that officers marked. Each mark is assigned to the first listed image
-/// of its view that existed when it was drawn.
+/// Like `displayed_scans`, but also returns earlier images that officers marked. Each mark is assigned to the first
+/// listed image of its view that existed when it was drawn.
 pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<Scan<'a>> {
     let mut all = Vec::<Scan<'a>>::new();
     let earlier = case.evidence.iter().rev().filter(|item| is_image(item.modality()));
@@ -374,7 +374,7 @@ pub(crate) fn goods_line(case: &pb::Inspection) -> String {
     parts.join("; ")
 }
 
-/// Builds the viewer image served at `address`, with all marks overlaid.
+/// Builds the viewer image served at `url`, with all marks overlaid.
 pub(crate) fn viewer_image_with_marks(
     picture: &Picture,
     scan: &Scan<'_>,
@@ -399,7 +399,7 @@ pub(crate) fn viewer_image_with_marks(
     }
 }
 
-/// Renders the image at `address` with all marks but no tools.
+/// Renders the image at `url` with all marks but no tools.
 pub(crate) fn marked_image(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseNote], address: &str) -> Markup {
     viewer_image_with_marks(picture, scan, notes, address.to_owned()).static_image(false)
 }

@@ -26,7 +26,7 @@ const ALIAS_FLAG: u64 = 1 << 63;
 const NO_FILES_MARKER: Fingerprint = [0xff; 16];
 
 /// The journal of one scanner. Each row on disk is a 16-byte key and a timestamp. The first row holds `cluster` and
-/// `since_ms`; the rest are entries of `done` and `aliases`.
+/// `since_ms`; the rest are entries of `handled` and `aliases`.
 #[derive(Debug)]
 pub(super) struct Journal {
     path: PathBuf,
@@ -37,7 +37,7 @@ pub(super) struct Journal {
     /// Maps each handled file to the scanner's [`watermark`] just before submission, or to 0 if it was skipped as too
     /// old.
     done: BTreeMap<Fingerprint, u64>,
-    /// Like `done`, but with keys that survive a move. Also holds [`NO_FILES_MARKER`] and the [`listed_marker`].
+    /// Like `handled`, but with keys that survive a move. Also holds [`NO_FILES_MARKER`] and the [`listed_marker`].
     aliases: BTreeMap<Fingerprint, u64>,
     /// Incremented whenever the cluster is restored or replaced, even if no entry is removed.
     pub(super) rollbacks: u64,
@@ -238,8 +238,8 @@ impl Journal {
         self.append(rows)
     }
 
-    /// Marks a log file as done if all its records are. Uses their latest watermark, so that a restore that loses any
-    /// record also removes the log's entry.
+    /// Marks a log file as handled if all its records are. Uses their latest watermark, so that a restore that loses
+    /// any record also removes the log's entry.
     pub(super) fn add_log(
         &mut self,
         log: Fingerprint,
